@@ -142,7 +142,7 @@ flakes:
 # walks plans changes of clusters and carries them out in models, in WALKS random ways each, while nodes come, go and fail.
 WALKS ?= 1000000
 walks:
-	go test ./placement ./shard -count=1 -run 'RandomWalks|StepsKeepAMajority' -rapid.checks $(WALKS) -timeout 0
+	go test ./placement ./shard/internal/members -count=1 -run 'RandomWalks|StepsKeepAMajority' -rapid.checks $(WALKS) -timeout 0
 
 # siege lets hostile clients do at one node all that is known to hurt one, for SIEGE, while good
 # clients use all nodes. It tells how long these had to wait, with and without the hostile ones.

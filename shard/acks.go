@@ -5,27 +5,28 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/shard/internal/acks"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
 
 // This file connects package acks to the node and its fronts.
 
 func (n *Node) newAcks() *acks.Tracker {
 	return acks.NewTracker(acks.Config{
-		Self: n.cfg.ID, Map: n.cluster.current, Reachable: n.Reachable, Ask: n.askAcks, Statuses: n.statuses,
+		Self: n.cfg.ID, Map: n.cluster.Map, Reachable: n.Reachable, Ask: n.askAcks, Statuses: n.statuses,
 		Replica: func(id uint64) acks.Replica {
-			g := n.replicas.group(id)
+			g := n.replicas.Group(id)
 			if g == nil {
 				return nil
 			}
-			return g.replica
+			return g.Raft
 		},
-		Figures: n.roster.Figures, Leader: n.leaders.of,
+		Figures: n.roster.Figures, Leader: n.leaders.Of,
 	})
 }
 
 func (n *Node) askAcks(ctx context.Context, node string, q acks.Question) (reports []acks.Report, err error) {
-	err = n.peers.ask(ctx, node, callAcks, q, &reports)
-	if isUnknownCall(err) {
+	err = n.peers.Ask(ctx, node, peercall.Acks, q, &reports)
+	if peercall.IsUnknownKind(err) {
 		return nil, acks.ErrOldNode
 	}
 	return reports, err

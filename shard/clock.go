@@ -9,7 +9,9 @@ import (
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/hosting"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
 
 // This file connects package clustertime to the node.
@@ -26,9 +28,9 @@ func (n *Node) newTimeSource() clustertime.Source {
 	}
 	cfg := clustertime.Config{
 		Self: n.cfg.ID, Log: n.log, Ask: n.askTime, SetOffset: n.setWallOffset, Changed: n.clockChanged,
-		Voters: func() []string { return n.cluster.knownMap().Voters() },
-		Nodes:  func() []string { return meta.NodeIDs(n.cluster.knownMap()) },
-		Offset: func() (time.Duration, uint64) { return wallOffsetOf(n.cluster.current()) },
+		Voters: func() []string { return n.cluster.KnownMap().Voters() },
+		Nodes:  func() []string { return meta.NodeIDs(n.cluster.KnownMap()) },
+		Offset: func() (time.Duration, uint64) { return wallOffsetOf(n.cluster.Map()) },
 		Save:   func(time.Duration) error { return nil },
 	}
 	if store, keepsTime := n.cfg.Store.(timeStore); keepsTime {
@@ -44,21 +46,21 @@ func wallOffsetOf(m *placement.Map) (offset time.Duration, epoch uint64) {
 
 // askTime counts the clock of a release up to 1.2 as a system clock.
 func (n *Node) askTime(ctx context.Context, node string) (reading clustertime.Reading, err error) {
-	err = n.peers.ask(ctx, node, callTime, struct{}{}, &reading)
-	if !isUnknownCall(err) {
+	err = n.peers.Ask(ctx, node, peercall.Time, struct{}{}, &reading)
+	if !peercall.IsUnknownKind(err) {
 		return reading, err
 	}
 	var status op.NodeStatus
-	err = n.peers.ask(ctx, node, callStatus, struct{}{}, &status)
+	err = n.peers.Ask(ctx, node, peercall.Status, struct{}{}, &status)
 	return clustertime.Reading{System: time.Duration(status.Time) * time.Millisecond}, err
 }
 
 func (n *Node) setWallOffset(ctx context.Context, offset time.Duration) {
 	m, before := n.meta.Load(), n.Map()
-	if !m.replica.Leads() || !compat.At(before.FeatureLevel).ClusterTime {
+	if !m.Raft.Leads() || !compat.At(before.FeatureLevel).ClusterTime {
 		return
 	}
-	result := m.propose(ctx, meta.Command{WallOffset: new(offset.Milliseconds())})
+	result := m.Propose(ctx, meta.Command{WallOffset: new(offset.Milliseconds())})
 	if err := result.Err(); err != nil {
 		n.log.Debug("the cluster cannot follow the clocks now", "err", err)
 		return
@@ -69,11 +71,11 @@ func (n *Node) setWallOffset(ctx context.Context, offset time.Duration) {
 
 func (n *Node) clockChanged() {
 	if n.clockIsWrong() {
-		n.maintenance.balanceSoon()
+		n.maintenance.BalanceSoon()
 	}
 	n.background.Start(func() { // the caller may be opening a group
-		for _, r := range n.replicas.all() {
-			r.reads.forgetLeaderClock()
+		for _, r := range n.replicas.All() {
+			r.Reads.ForgetLeaderClock()
 		}
 	})
 }
@@ -86,14 +88,14 @@ func (n *Node) awaitsWallTime() bool {
 	if !compat.At(m.FeatureLevel).ClusterTime {
 		return false
 	}
-	stepped := m.WallOffset != n.cluster.loadedOffset
-	awaitsOffset := func(r *hostedReplica) bool {
-		if r.group.replica.Cold() || !stepped && !r.group.replica.CaughtUp() { // the offset is in entries that it has yet to replay
+	stepped := m.WallOffset != n.cluster.LoadedOffset
+	awaitsOffset := func(r *hosting.Replica) bool {
+		if r.Group.Raft.Cold() || !stepped && !r.Group.Raft.CaughtUp() { // the offset is in entries that it has yet to replay
 			return false
 		}
-		return r.group.lacksWallOffset() && time.Since(r.group.opened) < offsetPatience
+		return r.Group.LacksWallOffset() && time.Since(r.Group.Opened) < offsetPatience
 	}
-	return n.clock.AwaitsOffset() || slices.ContainsFunc(n.replicas.all(), awaitsOffset)
+	return n.clock.AwaitsOffset() || slices.ContainsFunc(n.replicas.All(), awaitsOffset)
 }
 
 // offsetPatience bounds the wait of a starting node for the wall offset of a group, which may have no leader.
@@ -101,7 +103,7 @@ const offsetPatience = 3 * time.Second
 
 // WallTime returns the time of day as clients see it. This node's system clock does not decide it.
 func (n *Node) WallTime() time.Time {
-	offset, _ := wallOffsetOf(n.cluster.current())
+	offset, _ := wallOffsetOf(n.cluster.Map())
 	return n.clock.Time().Add(offset)
 }
 
@@ -109,7 +111,7 @@ func (n *Node) describeClock(s *op.NodeStatus) {
 	found := n.clock.Status()
 	s.Time = n.clock.Reading().System.Milliseconds()
 	s.Clock = op.ClockStatus{Cluster: n.Now(), Skew: found.Skew.Milliseconds(), Step: found.Step.Milliseconds(), Disputed: found.Disputed}
-	m := n.cluster.current()
+	m := n.cluster.Map()
 	s.Clock.Wall = s.Clock.Cluster + m.WallOffset
 	if s.Archive != nil {
 		s.Archive.Started += m.WallOffset

@@ -6,7 +6,9 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/group"
 	"github.com/ringraft/ringraft/shard/internal/txn"
+	"github.com/ringraft/ringraft/shard/internal/writes"
 )
 
 // This file gives the coordinator of transactions the replicas on its node. See docs/decisions/0011-cross-group-transactions.md.
@@ -22,10 +24,10 @@ func (n *Node) coordinate(m *placement.Map, o op.Txn) op.Result {
 	var written []op.GroupIndex
 	_ = op.DecodeDetail(res.Detail, &written) // none after an abort
 	for _, at := range written {
-		g := n.replicas.group(at.Group)
+		g := n.replicas.Group(at.Group)
 		for _, node := range m.Nodes {
 			if g != nil && txn.IsNumberOf(node.ID, number) {
-				g.replica.Announce(node.ID)
+				g.Raft.Announce(node.ID)
 			}
 		}
 	}
@@ -34,7 +36,7 @@ func (n *Node) coordinate(m *placement.Map, o op.Txn) op.Result {
 
 // localFollowers is txn.Followers.
 type localFollowers struct {
-	group   func(id uint64) *group
+	group   func(id uint64) *group.Group
 	forward func(ctx context.Context, node string, req op.Request) op.Result
 }
 
@@ -44,13 +46,13 @@ func (l localFollowers) Forward(ctx context.Context, groups []uint64, o op.Txn) 
 	if first == nil {
 		return res, false
 	}
-	reign := first.replica.LeaderContext() // before the leader: it may change meanwhile
-	leader := first.replica.Leader()
-	if leader == "" || leader == first.self {
+	reign := first.Raft.LeaderContext() // before the leader: it may change meanwhile
+	leader := first.Raft.Leader()
+	if leader == "" || leader == first.Self {
 		return res, false
 	}
 	for _, id := range groups[1:] {
-		if g := l.group(id); g == nil || g.replica.Leader() != leader {
+		if g := l.group(id); g == nil || g.Raft.Leader() != leader {
 			return res, false
 		}
 	}
@@ -67,23 +69,23 @@ func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared 
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(g.replica.LeaderContext(), cancel)()
-	if err := g.fsm.Wait(ctx, prepared.Index); err != nil {
-		return g.fsm.Shown(), false
+	defer context.AfterFunc(g.Raft.LeaderContext(), cancel)()
+	if err := g.FSM.Wait(ctx, prepared.Index); err != nil {
+		return g.FSM.Shown(), false
 	}
-	_ = g.fsm.AwaitFinished(ctx) // it also waits for other attempts
-	finished = !g.fsm.Prepared(a)
-	return g.fsm.Shown(), finished
+	_ = g.FSM.AwaitFinished(ctx) // it also waits for other attempts
+	finished = !g.FSM.Prepared(a)
+	return g.FSM.Shown(), finished
 }
 
 // localLeaders is txn.LocalLeaders.
 type localLeaders struct {
-	writer  func(id uint64) *writer
+	writer  func(id uint64) *writes.Writer
 	flusher *batch.Flusher
 }
 
-func (l localLeaders) leading(id uint64) *writer {
-	if w := l.writer(id); w != nil && w.group.replica.Leads() {
+func (l localLeaders) leading(id uint64) *writes.Writer {
+	if w := l.writer(id); w != nil && w.Group.Raft.Leads() {
 		return w
 	}
 	return nil
@@ -101,6 +103,6 @@ func (l localLeaders) Finish(id uint64, o op.Finish) <-chan op.Result {
 		return nil
 	}
 	result := make(chan op.Result, 1)
-	w.write(op.Request{Op: o, Raw: commandOf(o)}, replyFunc(func(res op.Result) { result <- op.Result{Err: res.Err, Index: res.Index} }))
+	w.Write(op.Request{Op: o, Raw: group.Encode(o)}, group.ReplyFunc(func(res op.Result) { result <- op.Result{Err: res.Err, Index: res.Index} }))
 	return result
 }

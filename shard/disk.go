@@ -35,7 +35,7 @@ func (n *Node) newDiskWatch() *health.DiskWatch {
 		Stalling:     n.cfg.Store.Slow,
 		Snapshotting: n.host.Snapshotting,
 		Neighbours:   func(ctx context.Context) []op.NodeStatus { return n.statuses(ctx, n.Neighbours()) },
-		OnLag:        func() { n.maintenance.balanceSoon() },
+		OnLag:        func() { n.maintenance.BalanceSoon() },
 	})
 }
 
@@ -48,4 +48,10 @@ func (n *Node) freeDisk() (bytes int64, known bool) {
 		return 0, false
 	}
 	return disk.Free()
+}
+
+// takesDeletes reports whether the disk has the reserve for deletes.
+func (n *Node) takesDeletes() bool {
+	disk, measured := n.cfg.Store.(interface{ Room() storage.Room })
+	return measured && disk.Room().Deletes >= 0
 }

@@ -10,17 +10,17 @@
 //
 // A Node routes requests, and starts and stops its parts. No part holds the Node: wiring.go gives each what it needs.
 //
-//	clusterview.go           clusterView: the newest cluster map
+//	clusterview.go           metagroup.View: the newest cluster map
 //	start.go, survey.go      starter: carries out the decisions of internal/formation
 //	membership.go, join.go   membership, admission: who is a member, where it listens, and who may join
-//	hosting.go               replicaSet: opening and closing replicas
-//	group.go                 group: one replica, with its memberChanges, splitter and auditor
-//	meta.go, manage.go       metaReplica: changes of the map, and their planning
+//	hosting.go               hosting.Manager: opening and closing replicas
+//	group.go                 group: one replica, with its members.Changer, splitter and auditor
+//	meta.go, manage.go       metagroup.Replica: changes of the map, and their planning
 //	read.go, remoteread.go   reader: pipelined reads, and reads at other nodes
 //	forward.go               forwarder: requests for and from other nodes
 //	admin.go                 admin: cluster operations
 //	save.go, restore.go      backups, restores
-//	copies.go, child.go      copyStore, childHost: copies of a state, and new groups that start from them
+//	copies.go, child.go      copies.Store, split.Children: copies of a state, and new groups that start from them
 //	maintenance.go           maintenance: periodic work
 //
 // The packages in internal have batching, reservations, two-phase commit, the meta group's state machine, and the diagnosis.

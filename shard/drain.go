@@ -14,15 +14,15 @@ import (
 func (n *Node) Drain(ctx context.Context) error {
 	n.draining.Store(true)
 	n.roster.Notify()
-	groups, errs := n.replicas.all(), make(chan error)
+	groups, errs := n.replicas.All(), make(chan error)
 	for _, r := range groups {
 		go func() {
-			errs <- drain(ctx, r.group.replica, func() error { _, err := r.handover.handOverToBest(ctx, false); return err })
+			errs <- drain(ctx, r.Group.Raft, func() error { _, err := r.Handover.ToBest(ctx, false); return err })
 		}()
 	}
 	var all error
 	if m := n.meta.Load(); m != nil {
-		all = drain(ctx, m.replica, func() error { return m.handOver(ctx) })
+		all = drain(ctx, m.Raft, func() error { return m.HandOver(ctx) })
 	}
 	for range groups {
 		all = errors.Join(all, <-errs)
@@ -40,4 +40,24 @@ func drain(ctx context.Context, r *consensus.Replica, over func() error) error {
 		return fmt.Errorf("group %d: %w", r.Group(), err)
 	}
 	return nil
+}
+
+// MayStop returns nil if each group keeps a working majority without this node. Otherwise the error gives the reason in one sentence.
+// It also returns nil where waiting cannot help: for a group with one wanted replica, and in a cluster of fewer than three nodes.
+func (n *Node) MayStop(ctx context.Context) error {
+	if n.meta.Load() == nil || n.MapEpoch() == 0 {
+		return nil // it serves no group yet
+	}
+	return n.stopCheck.MayStop(ctx)
+}
+
+// MayStopAsTold is [Node.MayStop] for a node that will stop as soon as it may. Call it again and again. It also returns nil when all
+// nodes that answer have been waiting to stop for 15 s.
+func (n *Node) MayStopAsTold(ctx context.Context) error {
+	n.stopCheck.NoteStopRequest()
+	err := n.MayStop(ctx)
+	if n.stopCheck.IsShutdown() {
+		return nil
+	}
+	return err
 }

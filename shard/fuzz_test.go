@@ -8,8 +8,12 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/audit"
+	"github.com/ringraft/ringraft/shard/internal/backup"
 	"github.com/ringraft/ringraft/shard/internal/formation"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
+	"github.com/ringraft/ringraft/shard/internal/reads"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
 )
@@ -18,9 +22,9 @@ import (
 func seedDocuments(f *testing.F) {
 	for _, v := range []any{
 		formation.Greeting{Node: "n1", Incarnation: "a", Members: map[string]string{"n1": "a"}, Init: []string{"n1"}},
-		digestQuestion{}, digestAnswer{}, touchRequest{Group: 1, Keys: [][]byte{[]byte("k")}},
+		audit.Question{}, audit.Answer{}, reads.TouchRequest{Group: 1, Keys: [][]byte{[]byte("k")}},
 		meta.Result{Epoch: 3, Kind: op.KindInvalid, Field: "f", Text: "t"}, op.Transfer{Group: 1, To: "n2"}, op.NodeStatus{},
-		backupCall{Step: 3, Group: 1, Name: "b", Committed: []op.Finish{{Commit: true}}},
+		backup.Call{Step: 3, Group: 1, Name: "b", Committed: []op.Finish{{Commit: true}}},
 	} {
 		f.Add(op.EncodeDetail(v))
 	}
@@ -32,7 +36,7 @@ func seedDocuments(f *testing.F) {
 // takes this one down. FuzzMetaCommand has the changes of the map.
 func FuzzHandleCall(f *testing.F) {
 	seedDocuments(f)
-	f.Add(appendPart(nil, (&op.Request{Op: op.Delete{Key: []byte("k")}}).AppendTo(nil))) // a bundle
+	f.Add(peercall.AppendPart(nil, (&op.Request{Op: op.Delete{Key: []byte("k")}}).AppendTo(nil))) // a bundle
 	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
 	if err != nil {
 		f.Fatal(err)
@@ -53,8 +57,8 @@ func FuzzHandleCall(f *testing.F) {
 	f.Fuzz(func(t *testing.T, document []byte) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond) // some calls wait
 		defer cancel()
-		for kind := range callKind(32) {
-			if kind == callPropose || kind == callJoin {
+		for kind := range peercall.Kind(32) {
+			if kind == peercall.Propose || kind == peercall.Join {
 				continue
 			}
 			for _, member := range []bool{false, true} {

@@ -3,18 +3,17 @@ package shard
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
 )
@@ -39,8 +38,8 @@ func (p *oneWayPeers) Join(string)                {}
 func (p *oneWayPeers) Quiet(string) uint64        { return 0 }
 
 func (p *oneWayPeers) Call(_ context.Context, node string, request []byte) ([]byte, error) {
-	if callKind(request[0]) != callPropose {
-		return nil, errStranger
+	if peercall.Kind(request[0]) != peercall.Propose {
+		return nil, peercall.ErrNotMember
 	}
 	p.asked = append(p.asked, node)
 	if node != "n3" {
@@ -53,28 +52,6 @@ func (p *oneWayPeers) Call(_ context.Context, node string, request []byte) ([]by
 	p.proposed = append(p.proposed, c)
 	p.done()
 	return op.EncodeDetail(meta.Result{Epoch: 2}), nil
-}
-
-type unsent struct{ error }
-
-func (unsent) NotHandled() bool { return true }
-
-// TestChangeThatReachedNobodyDidNotHappen: a caller may repeat it.
-func TestChangeThatReachedNobodyDidNotHappen(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		err  error
-		want error
-	}{
-		"no connection":            {fmt.Errorf("call: %w", unsent{errors.New("connection refused")}), op.ErrUnavailable},
-		"a connection that broke":  {errors.New("connection reset"), op.ErrUnknownOutcome},
-		"an answer that is late":   {context.DeadlineExceeded, op.ErrUnknownOutcome},
-		"a refusal of the handler": {errStranger, op.ErrUnknownOutcome},
-	} {
-		if got := unanswered("n2", c.err).Err(); !errors.Is(got, c.want) {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
-		}
-	}
 }
 
 func TestNodeWithANewAddressMakesItKnownBeforeTheLeaderReachesIt(t *testing.T) {
@@ -126,31 +103,4 @@ func TestNodeWithANewAddressMakesItKnownBeforeTheLeaderReachesIt(t *testing.T) {
 			t.Errorf("asked %v; want only nodes that can be reached", p.asked)
 		}
 	})
-}
-
-func TestChangeThatMayHaveHappenedIsNeitherRefusedNorDoubled(t *testing.T) {
-	t.Parallel()
-	secret := meta.Command{User: &access.Account{Name: "ann", Secrets: make([]access.Secret, 1)}}
-	for name, c := range map[string]struct {
-		command           meta.Command
-		first, then, want op.Kind
-	}{
-		"the repeat is done":              {meta.Command{Groups: 8}, op.KindUnknown, 0, 0},
-		"the repeat finds no leader":      {meta.Command{Groups: 8}, op.KindUnknown, op.KindUnavailable, op.KindUnknown},
-		"the repeat finds no user":        {meta.Command{LoseUser: "ann"}, op.KindUnknown, op.KindInvalid, op.KindUnknown},
-		"all tries are refused":           {meta.Command{LoseUser: "ann"}, op.KindUnavailable, op.KindInvalid, op.KindInvalid},
-		"a secret may have been added":    {secret, op.KindUnknown, 0, op.KindUnknown},
-		"a secret has not been added yet": {secret, op.KindUnavailable, 0, 0},
-	} {
-		bubble.Test(t, func(t *testing.T) {
-			next := c.first
-			got := repeatChange(t.Context(), c.command, func(context.Context, meta.Command) (p meta.Result) {
-				p.Kind, next = next, c.then
-				return p
-			})
-			if got.Kind != c.want {
-				t.Errorf("%s: kind %v, want %v", name, got.Kind, c.want)
-			}
-		})
-	}
 }

@@ -4,18 +4,20 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"runtime"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/internal/formation"
+	"github.com/ringraft/ringraft/shard/internal/forward"
+	"github.com/ringraft/ringraft/shard/internal/group"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/metagroup"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
+	"github.com/ringraft/ringraft/shard/internal/split"
 	"github.com/ringraft/ringraft/shard/internal/timing"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
@@ -56,7 +58,7 @@ func startAlone(t *testing.T, do Do) *Node {
 	if err := n.Start(t.Context(), peers, do); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the node leads", func() bool { return n.Ready() == nil && n.replicas.group(1).replica.Leads() })
+	eventually(t, "the node leads", func() bool { return n.Ready() == nil && n.replicas.Group(1).Raft.Leads() })
 	return n
 }
 
@@ -73,7 +75,7 @@ func eventually(t *testing.T, what string, holds func() bool) {
 // beginChange gives group 1 a change.
 func beginChange(t *testing.T, n *Node, c placement.Change) {
 	t.Helper()
-	if err := n.meta.Load().change(t.Context(), meta.Command{Begin: &placement.Proposal{Group: 1, Change: c}}).Err(); err != nil {
+	if err := n.meta.Load().Change(t.Context(), meta.Command{Begin: &placement.Proposal{Group: 1, Change: c}}).Err(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -85,14 +87,14 @@ func TestBackupByAMapFromTheMiddleOfASplitIsRefused(t *testing.T) {
 		n := startAlone(t, func(context.Context, op.Op, *bool) op.Result { return op.Result{Found: true} })
 		beginChange(t, n, placement.Change{Child: &placement.Child{Replicas: []placement.Replica{{Node: "n1"}}}})
 		during := n.Map()
-		if err := n.backups.save(t.Context(), during).Err; err != nil {
+		if err := n.backups.Save(t.Context(), during).Err; err != nil {
 			t.Errorf("before the slots have left: %v", err)
 		}
-		eventually(t, "the split is over", func() bool { return n.replicas.group(2) != nil && !n.replicas.group(1).fsm.Lineage().Open })
-		if err := n.backups.save(t.Context(), during).Err; !err.Is(op.ErrUnavailable) {
+		eventually(t, "the split is over", func() bool { return n.replicas.Group(2) != nil && !n.replicas.Group(1).FSM.Lineage().Open })
+		if err := n.backups.Save(t.Context(), during).Err; !err.Is(op.ErrUnavailable) {
 			t.Errorf("by the old map: %v, want %v", err, op.ErrUnavailable)
 		}
-		if err := n.backups.save(t.Context(), n.Map()).Err; err != nil {
+		if err := n.backups.Save(t.Context(), n.Map()).Err; err != nil {
 			t.Errorf("by the new map: %v", err)
 		}
 	})
@@ -116,42 +118,16 @@ func TestJoiningReplicaInQuarantineNeverServes(t *testing.T) {
 		joining := placement.Replica{Node: "n1", Generation: m.Epoch + 100}
 		second := placement.Group{ID: 2, Replicas: []placement.Replica{{Node: "n2", Generation: 1}}, Change: &placement.Change{Add: joining}}
 		m.Groups = []placement.Group{m.Groups[0], second}
-		if err := n.hosting.follow(m); err != nil || n.replicas.replicaOf(2, joining.Generation) == nil {
+		if err := n.hosting.Follow(m); err != nil || n.replicas.ReplicaOf(2, joining.Generation) == nil {
 			t.Fatalf("the replica does not join: %v", err)
 		}
-		n.hosting.quarantine(2, "its state differs")
+		n.hosting.Quarantine(2, "its state differs")
 		m.Groups[1] = placement.Group{ID: 2, Replicas: []placement.Replica{joining}}
-		n.replicas.promote(m)
-		if role := n.hosting.status(2).Role; role != health.RoleQuarantined {
+		n.replicas.Promote(m)
+		if role := n.hosting.Status(2).Role; role != health.RoleQuarantined {
 			t.Errorf("its role is %s, want %s", role, health.RoleQuarantined)
 		}
 	})
-}
-
-// TestMapNeverGoesBack if one comes from the log and a newer one from another node at the same time.
-func TestMapNeverGoesBack(t *testing.T) {
-	t.Parallel()
-	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	v := newClusterView(viewConfig{Store: store, Revoke: func([]placement.Certificate) {}})
-	older := placement.Map{Epoch: 2, Pinned: [][]byte{{'k'}}}
-	newer := placement.Map{Epoch: 3}
-	var other sync.WaitGroup
-	v.cfg.Pin = func(keys [][]byte) {
-		if len(keys) > 0 {
-			other.Go(func() { v.update(newer) })
-			for range 100 {
-				runtime.Gosched()
-			}
-		}
-	}
-	v.update(older)
-	other.Wait()
-	if got := v.current().Epoch; got != newer.Epoch {
-		t.Errorf("epoch %d, want %d", got, newer.Epoch)
-	}
 }
 
 // TestJoinedNodeAdmitsNobodyByOlderMaps. It gets all maps, and the first ones have no users.
@@ -170,9 +146,9 @@ func TestJoinedNodeAdmitsNobodyByOlderMaps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.meta.Store(new(metaReplica)) // it has started
+	n.meta.Store(new(metagroup.Replica)) // it has started
 	for _, m.Epoch = range []uint64{1, joined - 1, joined} {
-		n.cluster.update(m)
+		n.cluster.Update(m)
 		open, serves := n.Users().Anybody().MayAll(), n.Starting() == nil
 		if want := m.Epoch == joined; open != want || serves != want {
 			t.Errorf("epoch %d: anybody may do all: %v, the node serves: %v; want %v", m.Epoch, open, serves, want)
@@ -186,10 +162,10 @@ func TestASplitThatBeginsDuringARestoreLosesNoRecords(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var n *Node
 		do := func(ctx context.Context, o op.Op, _ *bool) op.Result {
-			return n.replicas.group(1).proposeAlone(ctx, o.(op.Write))
+			return n.replicas.Group(1).ProposeAlone(ctx, o.(op.Write))
 		}
 		n = startAlone(t, do)
-		id := uint64(n.restores.restore(t.Context(), op.Restore{}).Number)
+		id := uint64(n.restores.Restore(t.Context(), op.Restore{}).Number)
 		keys := bytes.Fields([]byte("a b c d e f g h"))
 		for _, key := range keys {
 			records := op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{{Key: key, Record: op.Record{Version: 1}}}}
@@ -199,33 +175,17 @@ func TestASplitThatBeginsDuringARestoreLosesNoRecords(t *testing.T) {
 		}
 		beginChange(t, n, placement.Change{Child: &placement.Child{Replicas: []placement.Replica{{Node: "n1"}}}})
 		time.Sleep(7 * timing.Tick) // for the first step of the split
-		if err := n.restores.restore(t.Context(), op.Restore{ID: id, Done: true}).Err; err != nil {
+		if err := n.restores.Restore(t.Context(), op.Restore{ID: id, Done: true}).Err; err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the group is divided", func() bool { return len(n.Map().Groups) == 2 && n.replicas.group(2) != nil })
+		eventually(t, "the group is divided", func() bool { return len(n.Map().Groups) == 2 && n.replicas.Group(2) != nil })
 		for _, key := range keys {
 			group := n.Map().GroupOf(op.SlotOf(key))
-			if res, _ := n.replicas.group(group).fsm.ReadInto(nil, op.Get{Key: key}, 0, func([]byte) {}); !res.Found {
+			if res, _ := n.replicas.Group(group).FSM.ReadInto(nil, op.Get{Key: key}, 0, func([]byte) {}); !res.Found {
 				t.Errorf("group %d lacks %s: %v", group, key, res.Err)
 			}
 		}
 	})
-}
-
-// emptyWelcome answers a node that wants to join with a welcome that has no members.
-type emptyWelcome struct{ peerNetwork }
-
-func (*emptyWelcome) CallAt(context.Context, string, []byte) ([]byte, error) {
-	return op.EncodeDetail(welcome{Cluster: "c"}), nil
-}
-
-func TestAWelcomeWithoutMembersIsIgnored(t *testing.T) {
-	t.Parallel()
-	ap := applicant{peers: newPeerClient(peerConfig{})}
-	ap.peers.connect(new(emptyWelcome))
-	if w, _ := ap.apply(t.Context(), []string{"n1:2"}, formation.Disk{}); w.Busy == "" {
-		t.Errorf("got %+v, want a reason to wait", w)
-	}
 }
 
 // TestAStartingNodeRefusesCalls, so that the caller knows that nothing has happened. A transaction would need what Start sets up.
@@ -237,11 +197,11 @@ func TestAStartingNodeRefusesCalls(t *testing.T) {
 	}
 	n, _ := newAlone(t, store)
 	m := threeNodes(t)
-	n.cluster.update(m)
+	n.cluster.Update(m)
 	txn := op.Request{Op: op.Txn{Then: []op.Op{op.Delete{Key: []byte("a")}}, ID: make([]byte, op.TxnIDSize)}}
-	for kind := range callKind(64) {
+	for kind := range peercall.Kind(64) {
 		_, err := n.HandleCall(t.Context(), Caller{Node: "n2", Member: true}, txn.AppendTo([]byte{byte(kind)}))
-		if answered := []callKind{callGreet, callJoin, callStatus, callMap, callTime}; !slices.Contains(answered, kind) && !notHandled(err) {
+		if answered := []peercall.Kind{peercall.Greet, peercall.Join, peercall.Status, peercall.Map, peercall.Time}; !slices.Contains(answered, kind) && !notHandled(err) {
 			t.Errorf("call %d ends with %v, want a refusal", kind, err)
 		}
 	}
@@ -262,4 +222,132 @@ func threeNodes(tb testing.TB) placement.Map {
 func saveMap(store *storage.Memory, m placement.Map) error {
 	_, err := store.OpenReplica(meta.Group, max(store.Identity().Joined, meta.FirstGeneration))
 	return errors.Join(err, store.Close(), store.SaveMap(op.EncodeDetail(m)))
+}
+
+// newOutsider returns a node, n4, that serves no group: the only one is on n1 to n3.
+func newOutsider(t *testing.T) *Node {
+	t.Helper()
+	store, err := storage.NewMemory(storage.Config{Node: "n4"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var nodes []placement.Node
+	for _, id := range []string{"n1", "n2", "n3"} {
+		nodes = append(nodes, placement.Node{ID: id, Incarnation: id, Native: id + ":1", Peer: id + ":2"})
+	}
+	m, err := placement.New("c", nodes, 1, 3, placement.Settings{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := store.Form("c", map[string]string{"n4": store.Identity().Incarnation}); err != nil {
+		t.Fatal(err)
+	}
+	if err := saveMap(store, m); err != nil {
+		t.Fatal(err)
+	}
+	n, err := New(Config{ID: "n4", Native: "n4:1", Peer: "n4:2", Store: store})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(n.stop)
+	n.peers.Connect(new(oneWayPeers))
+	n.meta.Store(new(metagroup.Replica)) // it has started
+	return n
+}
+
+// TestAJoiningNodeTellsNothingFromAnOlderMap: clients learn its address from other nodes, before it has the map.
+func TestAJoiningNodeTellsNothingFromAnOlderMap(t *testing.T) {
+	t.Parallel()
+	n := newOutsider(t)
+	n.cluster.Joined = n.MapEpoch() + 1
+	for _, o := range []op.Op{op.ClusterMap{}, op.SetNode{Node: "n4", State: "leaving"}} {
+		answer := make(chan op.Result, 1)
+		n.Serve(op.Request{Op: o}, group.ReplyFunc(func(res op.Result) { answer <- res }))
+		if res := <-answer; !res.Err.Is(op.ErrUnavailable) {
+			t.Errorf("%s: %v, want %v", o.Code(), res.Err, op.ErrUnavailable)
+		}
+	}
+}
+
+func TestForwardedRequestsAreBoundedAndForMembers(t *testing.T) {
+	t.Parallel()
+	n := newOutsider(t)
+	call := func(from Caller, body []byte) (op.Result, error) {
+		b, err := n.HandleCall(t.Context(), from, append([]byte{byte(peercall.Serve)}, body...))
+		if err != nil {
+			return op.Result{}, err
+		}
+		return op.DecodeResult(b)
+	}
+	member := Caller{Node: "n1", Member: true}
+	req := op.Request{Op: op.Get{Key: []byte("k")}}
+	encoded := req.AppendTo(nil)
+	for range forward.MaxCalls + 1 {
+		if res, err := call(member, encoded); err != nil || res.Err == nil || res.Err.Kind != op.KindWrongNode {
+			t.Fatalf("one after the other: %+v, %v; want another node's name", res, err)
+		}
+	}
+	if res, err := call(member, encoded[:3]); err != nil || res.Err == nil || res.Err.Kind != op.KindInvalid {
+		t.Errorf("half a request: %+v, %v; want a refusal", res, err)
+	}
+	if _, err := call(Caller{Node: "n9"}, encoded); !errors.Is(err, peercall.ErrNotMember) {
+		t.Errorf("a stranger's request: %v, want %v", err, peercall.ErrNotMember)
+	}
+}
+
+// TestWhoeverHasJoinedIgnoresOlderMaps: in these, a node of the same name had other data.
+func TestWhoeverHasJoinedIgnoresOlderMaps(t *testing.T) {
+	t.Parallel()
+	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := New(Config{ID: "n1", Native: "n1", Peer: "n1", Store: store, Join: []string{"n2"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	if err := store.Join("c", map[string]string{"n1": store.Identity().Incarnation}, 9); err != nil {
+		t.Fatal(err)
+	}
+	old, err := placement.New("c", []placement.Node{{ID: "n1", Incarnation: "older"}}, 1, 1, placement.Settings{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := n.hosting.Follow(old); err != nil || len(n.replicas.All()) > 0 {
+		t.Errorf("%d replicas of the map from before are here, %v", len(n.replicas.All()), err)
+	}
+}
+
+// TestANodeThatReadsItsLogsTakesNoNewGroup: it was restarted during a split, and its map still has the change.
+func TestANodeThatReadsItsLogsTakesNoNewGroup(t *testing.T) {
+	t.Parallel()
+	store, err := storage.OpenUnread(t.TempDir(), storage.Config{Node: "n1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	n, err := New(Config{ID: "n1", Native: "n1", Peer: "n1", Store: store, Join: []string{"n2"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := threeNodes(t)
+	replicas := []placement.Replica{{Node: "n1", Generation: 5}}
+	m.Groups[0].Change = &placement.Change{ID: 5, Child: &placement.Child{Group: 3, Replicas: replicas}}
+	n.cluster.Update(m)
+	if err := n.peers.AskAny(t.Context(), "n1", peercall.Seed, split.SeedRequest{Group: 3, Generation: 5, Replicas: replicas, Index: 9, Node: "n2"}, new(split.ChildStatus)); !notHandled(err) {
+		t.Errorf("the call ends with %v, want a refusal", err)
+	}
+	if err := n.Close(); err != nil { // waits for work in the background
+		t.Error(err)
+	}
+	if stored, _ := store.Stored(); len(stored) > 0 {
+		t.Errorf("it has stored %v", stored)
+	}
+}
+
+// notHandled reports whether an error says that its call had no effect, see Peers.
+func notHandled(err error) bool {
+	var e interface{ NotHandled() bool }
+	return errors.As(err, &e) && e.NotHandled()
 }

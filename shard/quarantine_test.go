@@ -23,7 +23,7 @@ func TestAnOutdatedReplicaNeverSeemsEmpty(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		before := startAlone(t, nil)
-		written := before.replicas.group(1).status().Applied
+		written := before.replicas.Group(1).Status().Applied
 		store := before.cfg.Store.(*storage.Memory)
 		if err := errors.Join(before.Close(), store.Quarantine(1, storage.Outdated)); err != nil {
 			t.Fatal(err)

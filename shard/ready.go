@@ -1,11 +1,9 @@
 package shard
 
 import (
-	"context"
-
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/routing"
 )
 
 // What probes ask a node: does it serve, and is it ready? See docs/decisions/0026-one-diagnosis.md.
@@ -16,7 +14,7 @@ func (n *Node) Starting() error {
 	if n.started.Load() {
 		return nil
 	}
-	hasMap := n.meta.Load() != nil && n.Map().Epoch >= max(n.cluster.joined, 1)
+	hasMap := n.meta.Load() != nil && n.Map().Epoch >= max(n.cluster.Joined, 1)
 	if hasMap && (len(n.Map().Nodes) > 1 || n.unready() == "") && !n.awaitsWallTime() {
 		n.started.Store(true)
 		return nil
@@ -26,7 +24,7 @@ func (n *Node) Starting() error {
 
 // awaited says what a starting node is waiting for.
 func (n *Node) awaited() string {
-	if reason := n.membership.waitReason(); reason != "" {
+	if reason := n.membership.WaitReason(); reason != "" {
 		return reason
 	}
 	if found := n.health.Health().Problems; len(found) > 0 && n.Map().Epoch == 0 {
@@ -45,52 +43,30 @@ func (n *Node) Ready() error {
 		return op.Unavailable("%s is stopping", n.cfg.ID)
 	}
 	if n.AwaitsRestore() {
-		return errAwaitsRestore()
+		return routing.AwaitsRestoreError()
 	}
 	if why := n.unready(); why != "" {
 		return op.Unavailable("%s", why)
 	}
 	for _, id := range n.Map().Replicas(n.cfg.ID) {
-		_, out := n.hosting.quarantined(id)
-		switch r := n.replicas.member(id); {
+		_, out := n.hosting.Quarantined(id)
+		switch r := n.replicas.Member(id); {
 		case out && n.health.ProblemOf(id) != "":
 			// The group is down, so no replacement will come. If its nodes were not ready, their other groups would get no traffic.
 		case out:
 			return op.Unavailable("%s", health.Problem{Cause: health.Quarantine, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
-		case r != nil && r.group.replica.Dormant() != nil && !r.group.replica.Cold(): // the node forwards the group's requests
-		case r == nil || !r.reads.upToDate():
+		case r != nil && r.Group.Raft.Dormant() != nil && !r.Group.Raft.Cold(): // the node forwards the group's requests
+		case r == nil || !r.Reads.UpToDate():
 			return op.Unavailable("%s", health.Problem{Cause: health.Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}})
 		}
 	}
 	if !n.filled.Load() {
-		if groups := health.AwaitedBy(n.cfg.ID, n.Map(), n.meta.Load().replica.Voters()); len(groups) > 0 {
+		if groups := health.AwaitedBy(n.cfg.ID, n.Map(), n.meta.Load().Raft.Voters()); len(groups) > 0 {
 			return op.Unavailable("%s is new, and waits until %s enough replicas", n.cfg.ID, health.GroupsHave(groups))
 		}
 		n.filled.Store(true)
 	}
 	return nil
-}
-
-// upToDate reports whether the replica has had all that its leader has committed, at some time since its start. If that is not known yet,
-// it asks the leader in the background.
-func (r *replicaReader) upToDate() bool {
-	if r.synced.Load() {
-		return true
-	}
-	if r.group.replica.Leads() {
-		r.synced.Store(true)
-		return true
-	}
-	if leader := r.group.servingLeader(); leader != "" && leader != r.group.self && (r.group.replica.Dormant() == nil || r.group.replica.Cold()) {
-		r.group.background.StartUnlessRunning(&r.syncing, func() {
-			ctx, cancel := context.WithTimeout(r.group.ctx, consensus.ReadTimeout)
-			defer cancel()
-			if index, err := r.askIndex(ctx, leader); err == nil && r.awaitReached(ctx, index) == nil {
-				r.synced.Store(true)
-			}
-		})
-	}
-	return false
 }
 
 // unready says which group on this node takes no requests, and why. It returns "" if all do.
@@ -100,14 +76,14 @@ func (n *Node) unready() string {
 		return n.awaited()
 	}
 	for _, id := range m.Replicas(n.cfg.ID) {
-		if _, out := n.hosting.quarantined(id); out {
+		if _, out := n.hosting.Quarantined(id); out {
 			continue
 		}
-		switch r := n.replicas.member(id); {
-		case r != nil && r.group.replica.Dormant() != nil:
-		case r == nil || r.group.replica.Leader() != "" && !r.group.replica.CaughtUp():
+		switch r := n.replicas.Member(id); {
+		case r != nil && r.Group.Raft.Dormant() != nil:
+		case r == nil || r.Group.Raft.Leader() != "" && !r.Group.Raft.CaughtUp():
 			return health.Problem{Cause: health.Behind, Groups: []uint64{id}, Nodes: []string{n.cfg.ID}}.String()
-		case r.group.replica.Leader() == "":
+		case r.Group.Raft.Leader() == "":
 			return n.health.Trouble(id)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/health"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
@@ -24,8 +25,8 @@ func (n *Node) Roster() *roster.Roster { return n.roster }
 
 // Proposed reports whether this node has proposed a recent log entry of a group, as its leader.
 func (n *Node) Proposed(group, index uint64) bool {
-	g := n.replicas.group(group)
-	return g != nil && g.replica.Proposed(index)
+	g := n.replicas.Group(group)
+	return g != nil && g.Raft.Proposed(index)
 }
 
 func (n *Node) newRoster() *roster.Roster {
@@ -37,21 +38,21 @@ func (n *Node) newRoster() *roster.Roster {
 
 func (n *Node) describeMember() (roster.Member, []roster.Claim) {
 	var claims []roster.Claim
-	for _, r := range n.replicas.all() {
-		term := r.group.replica.Term() // before the leader, so that an old one never gets a new term
-		if leader := r.group.servingLeader(); leader != "" {
-			claims = append(claims, roster.Claim{Group: r.group.id, Term: term, Node: leader})
+	for _, r := range n.replicas.All() {
+		term := r.Group.Raft.Term() // before the leader, so that an old one never gets a new term
+		if leader := r.Group.ServingLeader(); leader != "" {
+			claims = append(claims, roster.Claim{Group: r.Group.ID, Term: term, Node: leader})
 		}
 	}
 	slices.SortFunc(claims, func(a, b roster.Claim) int { return cmp.Compare(a.Group, b.Group) })
-	ready := n.MapEpoch() >= max(n.cluster.joined, 1) && !n.draining.Load()
+	ready := n.MapEpoch() >= max(n.cluster.Joined, 1) && !n.draining.Load()
 	return roster.Member{Redis: n.cfg.Redis, RedisCluster: n.cfg.RedisCluster, Ready: ready}, claims
 }
 
 func (n *Node) measureLed() (all []roster.Figures) {
 	for _, progress := range n.acks.Reports(n.ctx, n.cfg.ID, n.Map().Replicas(n.cfg.ID)) {
-		if r := n.replicas.serving(progress.Group); r != nil {
-			all = append(all, figuresOf(progress, r.status()))
+		if r := n.replicas.Serving(progress.Group); r != nil {
+			all = append(all, figuresOf(progress, r.Status()))
 		}
 	}
 	return all
@@ -63,8 +64,8 @@ func figuresOf(progress roster.Progress, s op.ReplicaStatus) roster.Figures {
 }
 
 func (n *Node) exchangeCards(ctx context.Context, node string, own roster.Card) (card roster.Card, err error) {
-	err = n.peers.ask(ctx, node, callRoster, own, &card)
-	if isUnknownCall(err) {
+	err = n.peers.Ask(ctx, node, peercall.Roster, own, &card)
+	if peercall.IsUnknownKind(err) {
 		return n.cardOfOldNode(ctx, node, own.Listens)
 	}
 	return card, err
@@ -73,7 +74,7 @@ func (n *Node) exchangeCards(ctx context.Context, node string, own roster.Card) 
 // cardOfOldNode makes a card from the status of a release up to 1.2.
 func (n *Node) cardOfOldNode(ctx context.Context, node string, withFigures bool) (card roster.Card, err error) {
 	var status op.NodeStatus
-	if err := n.peers.ask(ctx, node, callStatus, struct{}{}, &status); err != nil {
+	if err := n.peers.Ask(ctx, node, peercall.Status, struct{}{}, &status); err != nil {
 		return card, err
 	}
 	card.Member = roster.Member{Redis: status.Redis, Ready: status.State != health.StateDraining}

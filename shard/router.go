@@ -6,7 +6,11 @@ import (
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/forward"
+	"github.com/ringraft/ringraft/shard/internal/hosting"
 	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/reads"
+	"github.com/ringraft/ringraft/shard/internal/routing"
 )
 
 // This file decides who serves a request, by the class of its operation:
@@ -21,7 +25,7 @@ import (
 // another goroutine gives it. Before Start it refuses all requests. So does a node that has joined
 // and is not in its own map yet: it would show clients an empty or old cluster.
 func (n *Node) Serve(req op.Request, reply op.Replier) {
-	if n.meta.Load() == nil || n.MapEpoch() < n.cluster.joined {
+	if n.meta.Load() == nil || n.MapEpoch() < n.cluster.Joined {
 		reply.Reply(op.Fail(op.Unavailable("%s", n.awaited())))
 		return
 	}
@@ -45,15 +49,15 @@ func (n *Node) Answer(req op.Request, reply op.Replier) {
 		reply.Reply(op.Fail(op.Unavailable("%s", n.awaited())))
 		return
 	}
-	o, reads := req.Op.(op.Read)
-	m := n.cluster.current()
-	if !reads || !showsLatest(req.Level) || m.Epoch == 0 || admit(m, req) != nil {
+	o, isRead := req.Op.(op.Read)
+	m := n.cluster.Map()
+	if !isRead || !reads.ShowsLatest(req.Level) || m.Epoch == 0 || routing.Admit(m, req) != nil {
 		n.serve(req, reply)
 		return
 	}
 	r, err := n.route(m, o)
 	if req.Level == op.Fresh {
-		if err == nil && r.reads.readFresh(o, reply) {
+		if err == nil && r.Reads.ReadFresh(o, reply) {
 			return
 		}
 		if err == nil || !compat.At(m.FeatureLevel).Readers { // else a neighbour may answer, see askNeighbour
@@ -61,61 +65,22 @@ func (n *Node) Answer(req op.Request, reply op.Replier) {
 		}
 	}
 	switch {
-	case err == nil && r.group.replica.Leads():
-		r.reads.read(o, req.Level, req.Bound, reply)
+	case err == nil && r.Group.Raft.Leads():
+		r.Reads.Read(o, req.Level, req.Bound, reply)
 	case err == nil, err.Next() == op.AskElsewhere:
 		if r == nil {
-			n.forwarder.sent.Add(requestsIn(o))
+			n.forwarder.Sent.Add(forward.RequestsIn(o))
 		}
-		n.reader.readRemotely(m.GroupOf(m.Hash.SlotAt(o, 0)), req, reply)
+		n.reader.ReadRemotely(m.GroupOf(m.Hash.SlotAt(o, 0)), req, reply)
 	default:
 		reply.Reply(op.Fail(err))
 	}
 }
 
-// admit checks a request against the cluster's limits.
-func admit(m *placement.Map, req op.Request) *op.Error {
-	if err := req.Check(); err != nil {
-		return err
-	}
-	if len(req.Raw) > op.MaxMessage && op.WriteSize(req.Op) > op.MaxValueLimit && !spansGroups(req.Op) {
-		return op.Invalid("request", "has %d bytes; the limit is %d, unless it is a transaction", len(req.Raw), op.MaxMessage)
-	}
-	if m.Archive.AwaitsRestore && mustAwaitRestore(req.Op) {
-		return errAwaitsRestore()
-	}
-	if o, ok := req.Op.(op.Follow); ok && o.Prefix && req.Epoch < m.Divided {
-		return &op.Error{Kind: op.KindWrongNode, Epoch: m.Epoch, Message: "the map is too old to know all groups of the prefix"}
-	}
-	if routed, ok := req.Op.(op.Routed); ok && req.Epoch < m.Divided {
-		for i := range routed.NumSlots() {
-			if movedSince(m, req.Epoch, m.Hash.SlotAt(routed, i)) {
-				return &op.Error{Kind: op.KindWrongNode, Epoch: m.Epoch, Message: "a key has moved to another group"}
-			}
-		}
-	}
-	return op.Check(req.Op, op.Limits{MaxValue: maxValue(m), Features: m.FeatureLevel, Hash: m.Hash})
-}
-
-func spansGroups(o op.Op) bool {
-	txn, ok := o.(op.Txn)
-	return ok && txn.Spans()
-}
-
-// movedSince reports whether a split may have moved a slot after an epoch. A caller with that epoch's map would mistake the new
-// group's indexes for the old group's. Its keys may also belong to several groups now. Epoch 0 means that the caller has no map.
-func movedSince(m *placement.Map, epoch uint64, slot uint16) bool {
-	if epoch == 0 || epoch >= m.Divided {
-		return false
-	}
-	g, _ := m.Group(m.GroupOf(slot))
-	return g.Parent != 0
-}
-
 // serve is Serve, also for requests from other nodes.
 func (n *Node) serve(req op.Request, reply op.Replier) {
-	m := n.cluster.current()
-	if err := admit(m, req); err != nil {
+	m := n.cluster.Map()
+	if err := routing.Admit(m, req); err != nil {
 		reply.Reply(op.Fail(err))
 		return
 	}
@@ -124,11 +89,11 @@ func (n *Node) serve(req op.Request, reply op.Replier) {
 		o := req.Op.(op.Read)
 		r, err := n.route(m, o)
 		if err == nil {
-			r.reads.read(o, req.Level, req.Bound, reply)
+			r.Reads.Read(o, req.Level, req.Bound, reply)
 			return
 		}
-		if err.Next() == op.AskElsewhere && !showsLatest(req.Level) && op.PatienceOf(o) == 0 {
-			err.Node = cmp.Or(n.reader.neighbour(m, m.GroupOf(m.Hash.SlotAt(o, 0))), err.Node)
+		if err.Next() == op.AskElsewhere && !reads.ShowsLatest(req.Level) && op.PatienceOf(o) == 0 {
+			err.Node = cmp.Or(n.reader.Neighbour(m, m.GroupOf(m.Hash.SlotAt(o, 0))), err.Node)
 		}
 		reply.Reply(op.Fail(err))
 	case op.ClassWrite, op.ClassPart:
@@ -138,54 +103,29 @@ func (n *Node) serve(req op.Request, reply op.Replier) {
 		}
 		if r, err := n.route(m, req.Op.(op.Write)); err != nil {
 			reply.Reply(op.Fail(err))
-		} else if req.Level != op.Fresh || !r.reads.answerIdle(req.Op, reply) {
-			r.writer.write(req, reply)
+		} else if req.Level != op.Fresh || !r.Reads.AnswerNoOp(req.Op, reply) {
+			r.Writer.Write(req, reply)
 		}
 	case op.ClassCluster:
-		n.admin.serve(req, reply)
+		n.admin.Serve(req, reply)
 	default:
 		reply.Reply(op.Fail(op.Invalid("code", "%s is for a group's leader only", req.Op.Code())))
 	}
 }
 
-func maxValue(m *placement.Map) int {
-	if m.Epoch == 0 {
-		return op.MaxValueLimit
-	}
-	return int(m.Settings.MaxValueBytes)
-}
-
 // route returns the replica for an operation's slots, if this node serves it.
-func (n *Node) route(m *placement.Map, o op.Routed) (*hostedReplica, *op.Error) {
+func (n *Node) route(m *placement.Map, o op.Routed) (*hosting.Replica, *op.Error) {
 	if m.Epoch == 0 {
 		return nil, op.Unavailable("%s", n.health.Trouble(meta.Group))
 	}
-	id, err := groupOf(m, o)
+	id, err := routing.GroupOf(m, o)
 	if err != nil {
 		return nil, err
 	}
-	if r := n.replicas.serving(id); r != nil {
+	if r := n.replicas.Serving(id); r != nil {
 		return r, nil
 	}
-	return nil, n.leaders.redirect(m, id)
-}
-
-// groupOf returns the group that owns all slots of an operation.
-func groupOf(m *placement.Map, o op.Routed) (uint64, *op.Error) {
-	slots := o.NumSlots()
-	if slots == 0 {
-		return 0, op.Invalid("keys", "there are none")
-	}
-	id := m.GroupOf(m.Hash.SlotAt(o, 0))
-	if len(m.Groups) == 1 {
-		return id, nil
-	}
-	for i := 1; i < slots; i++ {
-		if m.GroupOf(m.Hash.SlotAt(o, i)) != id {
-			return 0, op.Invalid("keys", "belong to more than one group; send one operation per group")
-		}
-	}
-	return id, nil
+	return nil, n.leaders.Redirect(m, id)
 }
 
 // maxTxns is how many transactions a node coordinates at once.

@@ -25,12 +25,12 @@ var memberFaults = []fault{
 	},
 	{
 		name: "readervotes", what: "A reader gets a vote when it has caught up.",
-		edits: []edit{{"case reads(g, *add): // its vote never comes", "case false:"}},
+		edits: []edit{{"case IsReader(g, *add): // its vote never comes", "case false:"}},
 		nets:  []net{{"TestReadersNeverVote"}},
 	},
 	{
 		name: "dropforeign", what: "A node that has joined follows maps from before, which may name its predecessor.",
-		edits: []edit{{"if m.Epoch < rs.store.Identity().Joined {", "if false {"}},
+		edits: []edit{{"if m.Epoch < rs.Store.Identity().Joined {", "if false {"}},
 		nets:  []net{{"TestWhoeverHasJoinedIgnoresOlderMaps"}},
 	},
 	{
@@ -123,12 +123,12 @@ var memberFaults = []fault{
 	// Backups.
 	{
 		name: "halfsaved", what: "A backup lacks the prepared parts of transactions that were committed.",
-		edits: []edit{{"if s.group.fsm.Prepared(finish.Attempt) {", "if false {"}},
+		edits: []edit{{"if s.group.FSM.Prepared(finish.Attempt) {", "if false {"}},
 		nets:  []net{{"TestSimBackupsHaveTransactionsWhole"}, {"TestSimABackupWaitsForNoOpenTransaction"}},
 	},
 	{
 		name: "noinstant", what: "Groups go on taking writes while a backup captures one after the other.",
-		edits: []edit{{"err := s.group.batcher.Hold(ctx)\n", "err := ctx.Err()\n"}},
+		edits: []edit{{"err := s.group.Batcher.Hold(ctx)\n", "err := ctx.Err()\n"}},
 		nets:  []net{{"TestSimBackupsHaveTransactionsWhole"}},
 	},
 	{

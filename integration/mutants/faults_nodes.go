@@ -15,7 +15,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "awakechild", what: "A full node loads the child of a split.",
-		edits: []edit{{`if ch.witness || loadsNoSeed(c, ch.self) {`, `if ch.witness || false && loadsNoSeed(c, ch.self) {`}},
+		edits: []edit{{`if ch.Witness || loadsNoSeed(c, ch.Self) {`, `if ch.Witness || false && loadsNoSeed(c, ch.Self) {`}},
 		nets:  []net{{"TestSimFullClusterGrowsThroughKills"}},
 	},
 	{
@@ -183,7 +183,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "keepslowleader", what: "A leader on a slow disk stays, and its clients wait for that disk.",
-		edits: []edit{{`return h.group.full() != nil || h.slow()`, `return h.group.full() != nil`}},
+		edits: []edit{{`return h.Group.Full() != nil || h.Slow()`, `return h.Group.Full() != nil`}},
 		nets:  []net{{"TestSimLeaderOnASlowDiskHandsOver"}},
 	},
 	{

@@ -18,7 +18,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "oldfollower", what: "A leader tells each follower that its state is the latest, so that it answers linearizable reads.",
-		edits: []edit{{`latest := op.Result{Index: index, Number: rd.clock()}`, `index = q.applied; latest := op.Result{Index: index, Number: rd.clock()}`}},
+		edits: []edit{{`latest := op.Result{Index: index, Number: rd.Clock()}`, `index = q.applied; latest := op.Result{Index: index, Number: rd.Clock()}`}},
 		nets:  []net{order, {"TestEveryNodeShowsWhatWasAcknowledged"}},
 	},
 	{
@@ -38,7 +38,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "halfreceived", what: "A replica does not look at the marks, although its state lacks entries that it has received.",
-		edits: []edit{{`x.whole = r.group.fsm.Applied() >= received`, `x.whole, received = true, 0`}},
+		edits: []edit{{`x.whole = r.group.FSM.Applied() >= received`, `x.whole, received = true, 0`}},
 		nets:  []net{freshReads},
 	},
 	{
@@ -68,7 +68,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "oldclock", what: "A lease is judged by a time from before the read began.",
-		edits: []edit{{`r.freshness.fresh(time.Now(), must)`, `r.freshness.fresh(time.Now().Truncate(time.Second), must)`}},
+		edits: []edit{{`r.freshness.leasedIndex(time.Now(), must)`, `r.freshness.leasedIndex(time.Now().Truncate(time.Second), must)`}},
 		nets:  []net{freshReads},
 	},
 	{
@@ -125,7 +125,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "sessionatonce", what: "A session's read does not wait for the index it must show.",
-		edits: []edit{{`return r.group.fsm.Applied() >= bound`, `return true`}},
+		edits: []edit{{`return r.group.FSM.Applied() >= bound`, `return true`}},
 		nets:  []net{order, {"TestSimSessionReadsGoToTheLeaderAtOnce"}},
 	},
 

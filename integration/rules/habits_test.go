@@ -74,7 +74,7 @@ func compared(n ast.Node) []ast.Expr {
 
 // meetOperations are the files outside op that may switch over operations: one calls what answers each operation of the cluster,
 // one follows a reservation through the steps of its transaction, one names keyspace events, and one prints.
-var meetOperations = []string{"shard/admin.go", "shard/reservations.go", "transport/resp/internal/command/events.go", "cmd/ringraft/internal/keys/resolve.go"}
+var meetOperations = []string{"shard/internal/admin/server.go", "shard/internal/writes/reservations.go", "transport/resp/internal/command/events.go", "cmd/ringraft/internal/keys/resolve.go"}
 
 // TestTheTableSaysAllAboutAnOperation: others ask it, with op.Has. So a new operation needs one line in op.
 func TestTheTableSaysAllAboutAnOperation(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 )
 
 // orderLevels are the files that may compare a feature level with another number. They raise or validate the level itself.
-var orderLevels = []string{"cmd/ringraft/internal/admin/doctor.go", "cmd/ringraft/internal/admin/upgrade.go", "placement/change.go", "placement/check.go", "shard/admin.go"}
+var orderLevels = []string{"cmd/ringraft/internal/admin/doctor.go", "cmd/ringraft/internal/admin/upgrade.go", "placement/change.go", "placement/check.go", "shard/internal/admin/nodes.go"}
 
 // TestOnlyCompatComparesFeatureLevels: all other code of the product asks for a named fact.
 func TestOnlyCompatComparesFeatureLevels(t *testing.T) {

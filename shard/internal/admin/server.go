@@ -1,0 +1,256 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/clusterid"
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/backup"
+	"github.com/ringraft/ringraft/shard/internal/copies"
+	"github.com/ringraft/ringraft/shard/internal/duties"
+	"github.com/ringraft/ringraft/shard/internal/group"
+	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/metagroup"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
+)
+
+// This file serves cluster operations. Most of them become a command for the meta group. Those for users, certificates, hot keys and
+// upgrades are here too. Backups and restores have their own files.
+//
+//   - At most maxClusterOps run at once, each with a deadline. Those that a client needs to connect never wait for them.
+//   - spread.go decides for which nodes a change waits.
+//
+// See docs/decisions/0046-members.md and docs/decisions/0035-feature-levels.md.
+
+// maxClusterOps is how many cluster operations a node handles at the same time.
+const maxClusterOps = 32
+
+// Config has the dependencies of [New].
+type Config struct {
+	Self       string
+	Context    context.Context // ends with the node
+	Log        *slog.Logger
+	ClusterID  func() string
+	Peers      *peercall.Client
+	Health     *health.Monitor
+	Master     *metagroup.Master
+	Archiving  *backup.Archive
+	Copies     *copies.Store
+	Backups    *backup.Coordinator
+	Restores   *backup.Restorer
+	Do         group.Do
+	Map        func() *placement.Map
+	Meta       func() *metagroup.Replica
+	Handover   func(group uint64) *duties.Handover // nil if there is no replica here
+	Leader     func(group uint64) string
+	ChangeMap  func(context.Context, meta.Command) meta.Result
+	Statuses   func(ctx context.Context, nodes []string) []op.NodeStatus
+	WallTime   func() time.Time
+	OwnHotKeys func() op.NodeHotKeys // may be nil
+}
+
+// Server serves cluster operations.
+type Server struct {
+	Config
+
+	running     tasks.Group // at most maxClusterOps
+	slow        slowNodes
+	lastRefusal atomic.Int64 // ns since the Unix epoch: when a refused change was last logged
+}
+
+// New returns the part of a node that serves cluster operations.
+func New(c Config) *Server {
+	return &Server{Config: c, running: tasks.Group{Max: maxClusterOps}}
+}
+
+// Close waits for the operations in progress. The node's context must have ended.
+func (a *Server) Close() error { return a.running.Close(context.Background()) }
+
+// Serve answers a cluster operation, on a goroutine of its own unless it takes no time.
+func (a *Server) Serve(req op.Request, reply op.Replier) {
+	if op.Has(req.Op, op.AtOnce) {
+		reply.Reply(a.run(a.Context, req))
+		return
+	}
+	started := a.running.Start(func() {
+		ctx, cancel := context.WithTimeout(a.Context, 2*consensus.WriteTimeout)
+		defer cancel()
+		res := a.run(ctx, req)
+		a.logChange(req, res.Err)
+		reply.Reply(res)
+	})
+	if !started {
+		reply.Reply(op.Fail(op.Unavailable("%d cluster operations are in progress, the limit, or the node is stopping", maxClusterOps)))
+	}
+}
+
+func (a *Server) run(ctx context.Context, req op.Request) op.Result {
+	switch o := req.Op.(type) {
+	case op.Hello:
+		return a.hello(o, req.Epoch)
+	case op.ClusterMap:
+		if m := *a.Map(); m.Epoch > o.Epoch {
+			return op.Result{Detail: op.EncodeDetail(m.Public())}
+		}
+		return op.Result{}
+	case op.Status:
+		nodes := []string{a.Self}
+		if o.All {
+			nodes = meta.NodeIDs(*a.Map())
+		}
+		return op.Result{Detail: op.EncodeDetail(a.Statuses(ctx, nodes))}
+	case op.HotKeys:
+		return op.Result{Detail: op.EncodeDetail(a.allHotKeys(ctx))}
+	case op.Transfer:
+		p := a.routeTransfer(ctx, o)
+		return op.Result{Err: p.Err(), Version: p.Epoch, Detail: op.EncodeDetail(p.Leader)}
+	case op.Upgrade:
+		return a.upgrade(ctx)
+	case op.Save:
+		return a.Backups.Save(ctx, *a.Map())
+	case op.ReadSaved:
+		part, err := a.Copies.Fetch(ctx, o)
+		if err != nil {
+			return op.Fail(op.Unavailable("%s, which has this part of the backup, does not answer: %v", o.Node, err))
+		}
+		return part.Result()
+	case op.Restore:
+		return a.Restores.Restore(ctx, o)
+	case op.RestorePoint:
+		return a.Archiving.ServePoint(ctx, o, req.By)
+	case op.RestorePrivate:
+		return a.restorePrivate(ctx, o)
+	case op.SetUser:
+		return a.setUser(ctx, o, nil)
+	case op.ChangeUser:
+		return a.setUser(ctx, o.SetUser, &o.Before)
+	case op.Invite:
+		return a.invite(ctx, o)
+	case op.Accept:
+		return a.accept(ctx, o)
+	case op.Revoke:
+		return a.changeEverywhere(ctx, meta.Command{Distrust: &placement.Certificate{Serial: o.Serial, Ends: o.Ends}})
+	case op.ListUsers:
+		return op.Result{Detail: op.EncodeDetail(accountsOf(*a.Map()))}
+	case op.History:
+		return op.Result{Detail: op.EncodeDetail(a.Meta().State.EventsAfter(o.After))}
+	case op.SetNode:
+		return a.setNode(ctx, o)
+	case op.Recover:
+		return a.recoverGroup(ctx, o)
+	case op.SetGroups:
+		return a.ChangeMap(ctx, meta.Command{Groups: o.Number}).OpResult()
+	case op.SetReaders:
+		return a.ChangeMap(ctx, meta.Command{Readers: &placement.ZoneReaders{Zone: o.Zone, Count: int(o.Count)}}).OpResult()
+	case op.Pin:
+		return a.ChangeMap(ctx, meta.Command{Pin: &meta.Pin{Key: o.Key, End: o.End}}).OpResult()
+	case op.SetRule:
+		return a.awaitSettings(ctx, a.ChangeMap(ctx, meta.Command{Rule: &o}))
+	case op.BeginFlush:
+		p := a.ChangeMap(ctx, meta.Command{Flush: &o})
+		if p.Err() == nil {
+			a.Archiving.PointBeforeFlush(ctx, o)
+		}
+		return op.Result{Err: p.Err(), Detail: op.EncodeDetail(p.Rules)}
+	case op.SetConfig:
+		return a.setConfig(ctx, o)
+	}
+	return op.Fail(op.Invalid("code", "%s is not served", req.Op.Code()))
+}
+
+// setConfig changes a setting. It returns once the groups obey a new limit or policy, so that the client's next write meets it.
+func (a *Server) setConfig(ctx context.Context, o op.SetConfig) op.Result {
+	if o.Name == placement.ReplicasSetting {
+		next, err := a.Map().WithSetting(o.Name, o.Value)
+		if err == nil && next.WantedCopies() >= a.Map().WantedCopies() && next.LacksRoom(health.NewReport(a.Statuses(ctx, meta.NodeIDs(next)))) {
+			return op.Fail(op.Invalid(o.Name, "the nodes have no room for %s replicas of all records: add nodes or memory first", o.Value))
+		}
+	}
+	if o.Name == placement.ArchiveSetting {
+		return a.Archiving.Move(ctx, o.Value, a.Meta().Change)
+	}
+	if o.Name == placement.ArchiveRecipientSetting {
+		if err := a.Archiving.CheckRecipients(o.Value); err != nil {
+			return op.Fail(err)
+		}
+	}
+	p := a.Meta().Change(ctx, meta.Command{Setting: &meta.Setting{Name: o.Name, Value: o.Value}})
+	if o.Name == "maxmemory-policy" || o.Name == "maxmemory" {
+		return a.awaitSettings(ctx, p)
+	}
+	return p.OpResult()
+}
+
+func (a *Server) hello(o op.Hello, clientFeatures uint64) op.Result {
+	cluster := a.ClusterID()
+	if o.Cluster != "" && o.Cluster != cluster {
+		return op.Fail(op.Invalid("cluster", "this node belongs to cluster %q, not to %q", cluster, o.Cluster))
+	}
+	if clusterid.Hash(cluster) == op.RedisHash && !compat.At(clientFeatures).RedisSlots {
+		// Released clients report this kind at once, and try no other node.
+		return op.Fail(&op.Error{Kind: op.KindForbidden, Message: "this client is too old for a cluster with Redis's slots: update the Go client or the ringraft program to a version after 1.2"})
+	}
+	return op.Result{Detail: op.EncodeDetail(op.Greeting{Cluster: cluster, Node: a.Self, Epoch: a.Map().Epoch})}
+}
+
+// HotKeys returns the keys that the clients of this node read and write most.
+func (a *Server) HotKeys() (hot op.NodeHotKeys) {
+	if a.OwnHotKeys != nil {
+		hot = a.OwnHotKeys()
+	}
+	hot.Node = a.Self
+	return hot
+}
+
+// allHotKeys asks all nodes. Those that do not answer are missing.
+func (a *Server) allHotKeys(ctx context.Context) []op.NodeHotKeys {
+	nodes := meta.NodeIDs(*a.Map())
+	all := make([]op.NodeHotKeys, len(nodes))
+	tasks.InParallel(nodes, func(i int, node string) {
+		var hot op.NodeHotKeys
+		if a.Peers.AskAny(ctx, node, peercall.HotKeys, struct{}{}, &hot) == nil {
+			all[i] = hot
+		}
+	})
+	return slices.DeleteFunc(all, func(hot op.NodeHotKeys) bool { return hot.Node == "" })
+}
+
+const (
+	// shownChange is how many bytes of a change are logged.
+	shownChange = 200
+	// refusalPause is the least time between two refused changes that are logged, so that nobody can fill the log.
+	refusalPause = time.Second
+)
+
+// logChange logs who has changed the cluster or its users.
+func (a *Server) logChange(req op.Request, err *op.Error) {
+	if op.Has(req.Op, op.ReadOnly) {
+		return
+	}
+	if last, now := a.lastRefusal.Load(), time.Now().UnixNano(); err != nil && (now-last < int64(refusalPause) || !a.lastRefusal.CompareAndSwap(last, now)) {
+		return
+	}
+	if o, ok := req.Op.(op.SetConfig); ok && strings.HasPrefix(strings.ToLower(o.Name), placement.ArchiveSetting) && err != nil {
+		req.Op = op.SetConfig{Name: o.Name} // it could be a private key, or a URL with a password
+	}
+	change := fmt.Sprintf("%.*s", shownChange, fmt.Sprintf("%+v", req.Op))
+	switch {
+	case err.Is(op.ErrUnknownOutcome):
+		a.Log.Info("the cluster may have been changed", "user", req.By, "operation", req.Op.Code(), "change", change, "err", err)
+	case err != nil:
+		a.Log.Info("a change of the cluster was refused", "user", req.By, "operation", req.Op.Code(), "change", change, "err", err)
+	default:
+		a.Log.Info("the cluster was changed", "user", req.By, "operation", req.Op.Code(), "change", change)
+	}
+}

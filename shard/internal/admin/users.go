@@ -1,0 +1,110 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+)
+
+// An invitation is a record that ends by itself.
+func invitation(id []byte) []byte { return op.AttachedKey(op.XXHash.SlotOf(id), op.InviteKind, id) }
+
+func (a *Server) invite(ctx context.Context, o op.Invite) op.Result {
+	return op.Result{Err: a.Do(ctx, op.Set{Key: invitation(o.ID), Value: o.Sealed, TTL: o.TTL, Rationed: true}, nil).Err}
+}
+
+// accept gives an invitation to the first who asks for it. It reads first: strangers must not be able to fill the log.
+func (a *Server) accept(ctx context.Context, o op.Accept) op.Result {
+	res := a.Do(ctx, op.Get{Key: invitation(o.ID)}, nil)
+	if res.Err == nil && res.Found {
+		removed := a.Do(ctx, op.Delete{Key: invitation(o.ID)}, nil)
+		res.Err, res.Found = removed.Err, removed.Found
+	}
+	switch {
+	case res.Err != nil:
+		return op.Fail(res.Err)
+	case !res.Found:
+		return op.Fail(&op.Error{Kind: op.KindForbidden, Message: "the token was already used, or has expired: ask for another one"})
+	}
+	return op.Result{Value: res.Value}
+}
+
+// setUser changes a user. before is what the user must be like, or nil; see op.ChangeUser.
+func (a *Server) setUser(ctx context.Context, o op.SetUser, before *access.Account) op.Result {
+	c := meta.Command{User: &o.Account, Revoke: o.Revoke, UserBefore: before}
+	if o.Remove {
+		c = meta.Command{LoseUser: o.Account.Name, UserBefore: before}
+	}
+	if level := a.Map().FeatureLevel; (o.Account.Limits != access.Limits{}) && !compat.At(level).Revocation || o.Account.Scripts != 0 && !compat.At(level).ScriptTime {
+		return op.Fail(op.Invalid("user", "cannot have limits yet: update all nodes, then run ringraft cluster upgrade"))
+	}
+	if a.onlyGrants(o, before) {
+		return a.changeAtFastNodes(ctx, c)
+	}
+	return a.changeEverywhere(ctx, c)
+}
+
+// onlyGrants reports whether a change takes no right from anybody. The first user ends the access without a login, and a new secret can
+// displace an old one.
+func (a *Server) onlyGrants(o op.SetUser, before *access.Account) bool {
+	switch {
+	case o.Remove || before == nil || len(a.Map().Users) == 0:
+		return false
+	case o.Account.Same(*before): // it may repeat a revocation whose reply was lost
+		return false
+	case before.Name == "" || before.Off:
+		return true
+	}
+	return !o.Revoke && len(o.Account.Secrets) == 0 && keepsRights(o.Account, *before)
+}
+
+// keepsRights reports whether an account has all grants and abilities of an older one, and differs in nothing else.
+func keepsRights(next, old access.Account) bool {
+	lost := func(had access.Grant) bool {
+		return !slices.ContainsFunc(next.Grants, func(g access.Grant) bool {
+			return g.Prefix == had.Prefix && (g.Read || !had.Read) && (g.Write || !had.Write)
+		})
+	}
+	if old.May&^next.May != 0 || slices.ContainsFunc(old.Grants, lost) {
+		return false
+	}
+	next.May = old.May
+	next.Grants = old.Grants
+	return next.Same(old)
+}
+
+// restorePrivate reports what this node's map lacks. The meta group decides again, so a user who is added meanwhile stays as it is.
+func (a *Server) restorePrivate(ctx context.Context, o op.RestorePrivate) op.Result {
+	var private placement.Private
+	if err := op.DecodeDetail(o.Private, &private); err != nil {
+		return op.Fail(op.Invalid("private", "%v", err))
+	}
+	_, added, err := a.Map().WithPrivate(private, a.WallTime().UnixMilli())
+	if err != nil {
+		return op.Fail(meta.Refusal(err))
+	}
+	for _, account := range private.Users {
+		if len(account.Keys) > 0 && !compat.At(a.Map().FeatureLevel).Transfers { // older nodes would drop them
+			return op.Fail(op.Invalid("user", "an ACL rule for a single key needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers))
+		}
+	}
+	res := a.changeEverywhere(ctx, meta.Command{Private: &private})
+	if res.Err == nil {
+		res.Detail = op.EncodeDetail(added)
+	}
+	return res
+}
+
+// accountsOf returns all users without their secrets.
+func accountsOf(m placement.Map) []access.Account {
+	all := slices.Clone(m.Users)
+	for i := range all {
+		all[i].Secrets = nil
+	}
+	return all
+}

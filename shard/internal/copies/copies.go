@@ -1,0 +1,209 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
+	"github.com/ringraft/ringraft/shard/storage"
+)
+
+// A copy is a captured state on a node's disk. A backup or a new group reads it while it is written.
+
+const (
+	// partSize is the length of the longest part of a copy that is read at once. Longer ones would keep a processor busy for
+	// milliseconds, here and where the part is compressed, and writes would wait.
+	partSize = 256 << 10
+	// PollPause is the time between two looks at a copy that is being written.
+	PollPause = 10 * time.Millisecond
+)
+
+// Files is the data directory, see shard.Store.
+type Files interface {
+	CreateCopy(name string) (storage.Copy, error)
+	ReadCopy(name string, b []byte, offset int64) (n int, last bool, err error)
+	Copies() ([]string, error)
+	DropCopy(name string) error
+}
+
+// Config has the dependencies of [New].
+type Config struct {
+	Self       string
+	Context    context.Context // ends with the node
+	Log        *slog.Logger
+	Files      Files
+	Peers      *peercall.Client
+	Background *tasks.Group
+	Map        func() *placement.Map
+	Host       *consensus.Host
+}
+
+// Store writes and deletes the copies on this node, and reads those on any node.
+type Store struct {
+	Config
+
+	writing sync.Map // by name: the context.CancelFunc of each copy that is being written
+}
+
+// New returns the copies of a node.
+func New(c Config) *Store {
+	return &Store{Config: c}
+}
+
+// Write writes a state to disk in the background.
+func (cs *Store) Write(name string, state consensus.Captured) error {
+	file, err := cs.Files.CreateCopy(name)
+	if err != nil {
+		state.Release()
+		return err
+	}
+	ctx, cancel := context.WithCancel(cs.Context)
+	cs.writing.Store(name, cancel)
+	started := cs.Background.Start(func() {
+		defer cancel()
+		defer cs.writing.Delete(name)
+		defer state.Release()
+		if err := cs.Host.Copy(ctx, state, sink{file, ctx.Err, func() bool { return cs.writesEarlierPart(name) }}); err != nil && ctx.Err() == nil {
+			cs.Log.Error("a copy of a group cannot be written; check the disk", "copy", name, "err", err)
+		}
+		cs.DropFinished(*cs.Map()) // the split may be over
+	})
+	if !started {
+		state.Release()
+		return errors.Join(tasks.ErrClosed, file.Cancel())
+	}
+	return nil
+}
+
+// writesEarlierPart reports whether a copy of the same backup is being written that its reader needs before this one. If all were written
+// at once, the reader would follow the first one slowly, and then read the others at full speed, which delays writes.
+func (cs *Store) writesEarlierPart(name string) bool {
+	backup, group, ok := parseBackupName(name)
+	for other := range cs.writing.Range {
+		otherBackup, otherGroup, _ := parseBackupName(other.(string))
+		if ok && otherBackup == backup && otherGroup < group {
+			return true
+		}
+	}
+	return false
+}
+
+// Discard deletes a copy, also one that is being written.
+func (cs *Store) Discard(name string) error {
+	if cancel, writing := cs.writing.Load(name); writing {
+		cancel.(context.CancelFunc)()
+	}
+	return cs.Files.DropCopy(name)
+}
+
+// sink is a copy as the target of a snapshot.
+type sink struct {
+	storage.Copy
+	discarded func() error
+	queued    func() bool
+}
+
+func (s sink) Queued() bool { return s.queued() }
+
+func (sink) ID() string { return "" }
+
+func (s sink) Write(b []byte) (int, error) {
+	if err := s.discarded(); err != nil {
+		return 0, err
+	}
+	return s.Copy.Write(b)
+}
+
+// Part is a part of a copy.
+type Part struct {
+	Bytes []byte `codec:"bytes"`
+	Last  bool   `codec:"last"`
+	Err   string `codec:"err"`
+}
+
+// Fetch reads a part of a copy on any node.
+func (cs *Store) Fetch(ctx context.Context, o op.ReadSaved) (part Part, err error) {
+	if o.Node == cs.Self {
+		return cs.Read(ctx, o), nil
+	}
+	part.Bytes = make([]byte, 0, partSize) // without room for all, the decoder copies the part many times
+	err = cs.Peers.Ask(ctx, o.Node, peercall.ReadCopy, o, &part)
+	return part, err
+}
+
+// Read reads a part of a copy that is here. While the copy is being written, it waits a little for a whole part. So few parts are
+// asked for.
+func (cs *Store) Read(ctx context.Context, o op.ReadSaved) Part {
+	ctx, cancel := context.WithTimeout(ctx, consensus.CallTimeout/2)
+	defer cancel()
+	for part := make([]byte, 0, partSize); ; {
+		more, last, err := cs.Files.ReadCopy(o.Name, part[len(part):partSize], o.Offset+int64(len(part)))
+		if errors.Is(err, fs.ErrNotExist) {
+			return Part{Err: "the node has it no longer"}
+		}
+		if err != nil {
+			return Part{Err: err.Error()}
+		}
+		if part = part[:len(part)+more]; last || len(part) == partSize {
+			return Part{Bytes: part, Last: last}
+		}
+		if !tasks.Pause(ctx, PollPause) {
+			return Part{Bytes: part}
+		}
+	}
+}
+
+func (p Part) Result() op.Result {
+	if p.Err != "" {
+		return op.Fail(op.Invalid("name", "cannot be read: %s", p.Err))
+	}
+	return op.Result{Value: p.Bytes, Found: p.Last}
+}
+
+// splitPrefix begins the name of a copy for a split. It has the id of the change.
+const splitPrefix = "split-%d"
+
+// SplitName returns the name of a copy for the split with the id change.
+func SplitName(change, id uint64) string { return fmt.Sprintf(splitPrefix+"-%016x", change, id) }
+
+// BackupName returns the name of a group's copy. backup must have exactly one dash.
+func BackupName(backup string, group uint64) string { return fmt.Sprintf("%s-%d", backup, group) }
+
+// DropFinished deletes the copies for splits that are over.
+func (cs *Store) DropFinished(m placement.Map) {
+	open := func(change uint64) bool {
+		return change > m.Epoch || slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil && g.Change.ID == change })
+	}
+	names, err := cs.Files.Copies()
+	for _, name := range names {
+		var change uint64
+		if _, other := fmt.Sscanf(name, splitPrefix, &change); other == nil && !open(change) {
+			err = errors.Join(err, cs.Files.DropCopy(name))
+		}
+	}
+	if err != nil {
+		cs.Log.Warn("copies of split groups cannot be deleted; check the disk", "err", err)
+	}
+}
+
+// parseBackupName reads a name from BackupName. It returns false for that of another copy.
+func parseBackupName(name string) (backup string, group uint64, ok bool) {
+	if strings.Count(name, "-") != 2 {
+		return "", 0, false
+	}
+	end := strings.LastIndexByte(name, '-')
+	group, err := strconv.ParseUint(name[end+1:], 10, 64)
+	return name[:end], group, err == nil
+}

@@ -1,0 +1,162 @@
+package duties
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/group"
+	"github.com/ringraft/ringraft/shard/internal/metagroup"
+	"github.com/ringraft/ringraft/shard/internal/timing"
+)
+
+const (
+	// stuckChecks is how often in a row, once in a second, Raft may seem stuck. This takes longer than
+	// two writes.
+	stuckChecks = 10
+	// slowTimeout is how long a leader on a slow disk waits for unfinished writes before it hands over.
+	slowTimeout = 2 * time.Second
+)
+
+// HandoverConfig has the dependencies of [NewHandover].
+type HandoverConfig struct {
+	Group   *group.Group
+	Master  *metagroup.Master
+	Slow    func() bool // whether the disk is slow
+	Leaving func() bool // whether the node should not lead any more
+	// LockWrites takes the sole right to hold back the group's writes. It fails during another handover.
+	LockWrites func() (unlock func(), locked bool)
+}
+
+// Handover gives the leadership of one group to another replica. Any goroutine may use it.
+type Handover struct {
+	HandoverConfig
+
+	balancing atomic.Bool // a check for a better leader is running
+}
+
+// NewHandover returns the handover of a replica.
+func NewHandover(c HandoverConfig) *Handover {
+	return &Handover{HandoverConfig: c}
+}
+
+// Leads reports whether the replica has a leadership to hand over.
+func (h *Handover) Leads() bool { return h.Group.Raft.Leads() }
+
+// Successors returns the nodes that may take the leadership, the best first.
+func (h *Handover) Successors() []string { return h.Master.Successors(h.Group.Placement()) }
+
+// mayHandOver reports whether this replica should look for a better leader: it leads, has led for
+// long enough, and is not the preferred leader or has a full or slow disk. With a wrong clock, it does not wait.
+func (h *Handover) mayHandOver() bool {
+	due := h.Group.Raft.LedFor(timing.MinLeadership) || h.Group.Raft.Leads() && h.Group.TimeSource.Status().Skew != 0
+	if !due || h.Leaving() {
+		return false
+	}
+	placed := h.Group.Placement()
+	if placed.Dividing() {
+		return false // the next leader would begin the split again
+	}
+	return len(h.Master.BetterLeaders(placed, h.Group.Self)) > 0 || h.unfitToLead()
+}
+
+func (h *Handover) unfitToLead() bool {
+	return h.Group.Full() != nil || h.Slow() || h.Group.TimeSource.Status().Skew != 0
+}
+
+// balance hands the leadership to a better replica, if one can take it. Better are the master or those that come
+// before this one in the cluster map or, if this node is unfit to lead, all others.
+func (h *Handover) balance() {
+	ctx, cancel := context.WithTimeout(h.Group.Context, consensus.WriteTimeout)
+	defer cancel()
+	_, err := h.ToBest(ctx, !h.unfitToLead())
+	if err != nil {
+		h.Group.Log.Debug("no better replica takes the leadership", "err", err) // the monitor warns of a bad disk
+	}
+}
+
+// To makes the replica on another node the leader. Unfinished writes end first, and new ones
+// wait. So no write has an unknown outcome, unless a slow disk would keep the next leader waiting for long.
+func (h *Handover) To(ctx context.Context, node string) error {
+	unlock, locked := h.LockWrites()
+	if !locked {
+		return errors.New("another handover is in progress")
+	}
+	defer unlock()
+	ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
+	defer cancel()
+	defer h.Group.Batcher.Release()
+	slow, patience := h.Slow(), consensus.WriteTimeout
+	if slow {
+		patience = slowTimeout
+	}
+	finishing, done := context.WithTimeout(ctx, patience)
+	defer done()
+	if err := h.Group.Batcher.Hold(finishing); err != nil && !slow {
+		return fmt.Errorf("waiting for unfinished writes: %w", err)
+	}
+	if err := h.Group.Raft.HandOver(ctx, node); err != nil {
+		return err
+	}
+	h.Group.Log.Info("leadership handed over", "peer", node)
+	return nil
+}
+
+// ToBest makes the best eligible replica the leader, and returns its
+// node. If preferred is true, it must be better than this replica.
+func (h *Handover) ToBest(ctx context.Context, preferred bool) (string, error) {
+	nodes := h.Successors()
+	if preferred {
+		nodes = h.Master.BetterLeaders(h.Group.Placement(), h.Group.Self)
+	}
+	return h.Group.Peers.HandOver(ctx, h.Group.Raft, nodes, h.To)
+}
+
+// Resign hands over the leadership of a replica that has left service, if it leads.
+func (h *Handover) Resign() {
+	if !h.Group.Raft.Leads() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), consensus.WriteTimeout)
+	defer cancel()
+	_, err := h.ToBest(ctx, false)
+	if err != nil {
+		h.Group.Log.Info("the leadership of a group cannot be handed over", "err", err)
+	}
+}
+
+// restartIfStuck restarts the replica if Raft has refused all entries for a long time because of a
+// leadership transfer. After a transfer to a hung follower, it could stay in that state for good
+// (hashicorp/raft#696).
+func (h *Handover) restartIfStuck() {
+	if !h.Group.Raft.Stuck(stuckChecks) {
+		return
+	}
+	h.Group.Log.Info("Raft is stuck in a leadership transfer; the replica is restarted")
+	h.Group.Reopen()
+}
+
+// Transfer hands the leadership to node, or to the best replica if node is "".
+func (h *Handover) Transfer(ctx context.Context, node string) (string, error) {
+	if node == h.Group.Self {
+		return node, nil
+	}
+	if node == "" {
+		return h.ToBest(ctx, false)
+	}
+	if !h.Group.Peers.MayLead(ctx, node, h.Group.Raft) {
+		return "", fmt.Errorf("%s is down, leaving, or behind, or its clock is wrong", node)
+	}
+	return node, h.To(ctx, node)
+}
+
+// CheckLeader checks whether another replica should lead, and whether Raft is stuck.
+func (h *Handover) CheckLeader() {
+	if h.mayHandOver() {
+		h.Group.Background.StartUnlessRunning(&h.balancing, h.balance)
+	}
+	h.restartIfStuck()
+}

@@ -1,0 +1,76 @@
+package duties
+
+import (
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/group"
+)
+
+// Settings and rules go from the cluster map into the log of each group. So they change at the same index on all replicas.
+
+// newSettings returns the settings of the cluster map, and whether the group has older ones that differ.
+func newSettings(g *group.Group) (want op.GroupSettings, differ bool) {
+	m := g.Map()
+	facts := compat.At(m.FeatureLevel)
+	want = op.GroupSettings{
+		MaxBytes: m.MaxBytesOf(g.ID), Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Policy()),
+		Corrected: facts.Corrections, LikeRedis: facts.LikeRedis,
+		DensePages: facts.DensePages, Routine: facts.Routine, Compact: facts.Compact,
+		SafeEviction: facts.SafeEviction, LongRecords: facts.Transfers,
+	}
+	have := g.FSM.Settings()
+	if want.Epoch <= have.Epoch {
+		return have, false
+	}
+	if m.Settings.Automatic && m.Divided != 0 && want.MaxBytes < have.MaxBytes {
+		want.MaxBytes = stretched(want.MaxBytes, min(g.FSM.Stats().Bytes, have.MaxBytes))
+	}
+	if want.Compact && m.Undivided(g.ID) {
+		want.MaxBytes = min(want.MaxBytes, have.MaxBytes) // the group has lowered it by what the other half took
+	}
+	if len(m.Rules) > 0 {
+		want.Rules = op.NewGroupRules(m.Rules, m.NumSlots(g.ID)).WithQuotas(m.QuotasOf(g.ID))
+	}
+	return want, want.Packed() != have.Packed() || want.Rules != have.Rules
+}
+
+// AwaitsFormats reports whether the group has yet to apply the settings that choose the formats of its cluster. A new group starts
+// without them.
+func AwaitsFormats(g *group.Group) bool {
+	want, _ := newSettings(g)
+	have := g.FSM.Settings()
+	return want.Compact != have.Compact || want.LongRecords != have.LongRecords
+}
+
+// stretchShare: a group may keep one in so many bytes more than its limit after a split.
+const stretchShare = 32
+
+// stretched returns the limit for a group that holds so many bytes. Both halves of a split have all sessions, so those of a full group
+// hold a little more than its limit. That must not evict keys.
+func stretched(limit, bytes int64) int64 {
+	if bytes > limit && bytes <= limit+limit/stretchShare {
+		return bytes
+	}
+	return limit
+}
+
+// Configure proposes new settings. Only the leader does this. A split divides automatic limits and quotas. So new settings wait until the
+// records of the other half are gone, or the group would evict its own.
+func (d *Leader) Configure() {
+	want, differ := newSettings(d.group)
+	if !differ || d.group.FSM.Shedding() || !d.configuring.CompareAndSwap(false, true) {
+		return
+	}
+	configure := op.Configure{Settings: want}
+	d.group.Propose(configure, group.Encode(configure), group.ReplyFunc(func(op.Result) {
+		d.configuring.Store(false)
+	}))
+}
+
+// SettingsEpoch returns the epoch of a map whose settings the replica has.
+func SettingsEpoch(g *group.Group) uint64 {
+	if want, differ := newSettings(g); !differ {
+		return want.Epoch
+	}
+	return g.FSM.Settings().Epoch
+}

@@ -1,0 +1,164 @@
+package formation
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/metagroup"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
+)
+
+// A node joins a cluster by asking any of its nodes. The meta group adds it to the cluster map, and its leader sends the
+// node everything else.
+
+// JoinRequest is what a node tells of itself when it wants to join. The handshake has its id and incarnation.
+type JoinRequest struct {
+	Native   string   `codec:"native"`
+	Peer     string   `codec:"peer"`
+	Zone     string   `codec:"zone"`
+	Room     int64    `codec:"room,omitempty"`
+	Witness  bool     `codec:"witness,omitempty"`
+	Features Features `codec:"features"`
+	Slots    string   `codec:"slots,omitempty"` // the hash that the cluster must have; "" is any
+
+	Damaged bool   `codec:"damaged,omitempty"` // the node has files, and sets them aside if it is admitted
+	Cluster string `codec:"cluster,omitempty"` // to which they belong, if that is known
+}
+
+// Features is shard.Features. The names of its fields are part of the wire format.
+type Features struct{ Oldest, Newest uint64 }
+
+// JoinResponse is the answer.
+type JoinResponse struct {
+	Refusal string            `codec:"refusal"` // why the node can never join as it is; "" if it can
+	Busy    string            `codec:"busy"`    // why it cannot join now
+	Cluster string            `codec:"cluster"`
+	Epoch   uint64            `codec:"epoch"`   // at which it has joined
+	Members map[string]string `codec:"members"` // all nodes, with their incarnations
+	Peers   map[string]string `codec:"peers"`   // the addresses of some
+
+	Starting bool `codec:"starting,omitempty"` // it is Busy because the answering node has not started
+}
+
+// applicant sends this node's application.
+type applicant struct {
+	self     placement.Node
+	features Features
+	flags    Flags
+	peers    *peercall.Client
+}
+
+// apply asks at addresses of one cluster in turn. It returns the first admission or refusal with its address, or else why they are busy.
+func (ap applicant) apply(ctx context.Context, via []string, disk Disk) (_ JoinResponse, address string) {
+	a := JoinRequest{
+		Native: ap.self.Native, Peer: ap.self.Peer, Zone: ap.self.Zone, Room: ap.self.Room, Witness: ap.self.Witness, Features: ap.features,
+		Damaged: disk.Damage != nil, Cluster: disk.Map.Cluster,
+	}
+	if ap.flags.RequireHash {
+		a.Slots = ap.flags.Hash.String()
+	}
+	var fromMember, last string // the reason of a running member says most
+	for _, address := range via {
+		var w JoinResponse
+		err := ap.peers.AskAt(ctx, address, peercall.Join, a, &w)
+		switch {
+		case err != nil:
+			last = fmt.Sprintf("%s does not answer: %v", address, err)
+		case strings.Contains(w.Refusal, OtherDirectory): // an older version, which waits for an operator
+			fromMember = cmp.Or(fromMember, w.Refusal)
+		case w.Starting:
+			last = w.Busy
+		case w.Busy != "":
+			fromMember = cmp.Or(fromMember, w.Busy)
+		case w.Refusal != "" || len(w.Members) > 0:
+			return w, address
+		}
+	}
+	return JoinResponse{Busy: cmp.Or(fromMember, last, "the cluster names no members")}, ""
+}
+
+// AdmissionConfig has the dependencies of [NewAdmission].
+type AdmissionConfig struct {
+	Self        string
+	Log         *slog.Logger
+	Store       Store
+	Peers       *peercall.Client
+	Health      *health.Monitor
+	Statuses    func(ctx context.Context, nodes []string) []op.NodeStatus
+	Map         func() *placement.Map
+	Meta        func() *metagroup.Replica // nil before the node has started
+	WhyStarting func() string             // why the node has not started
+}
+
+// Admission answers the applications of other nodes.
+type Admission struct {
+	AdmissionConfig
+
+	replacing atomic.Bool // a replacement is in progress, see ReplaceMember
+}
+
+// NewAdmission returns the part of a node that lets other nodes join and rejoin.
+func NewAdmission(c AdmissionConfig) *Admission {
+	return &Admission{AdmissionConfig: c}
+}
+
+// Admit answers a node that wants to join.
+func (ad *Admission) Admit(ctx context.Context, from peercall.Sender, a JoinRequest) JoinResponse {
+	id, m := ad.Store.Identity(), *ad.Map()
+	old, listed := m.Node(from.Node)
+	switch {
+	case id.Cluster == "" || m.Epoch == 0 || ad.Meta() == nil:
+		return JoinResponse{Busy: ad.WhyStarting(), Starting: true}
+	case a.Damaged && (!listed || a.Cluster != "" && a.Cluster != id.Cluster):
+		return JoinResponse{Refusal: "the damaged data directory belongs to no member of this cluster: empty it to add the node"}
+	case listed && old.Incarnation == from.Incarnation && old.Joined == 0: // it needs the first voters, which a welcome does not have
+		return JoinResponse{Busy: from.Node + " is a founder that has never run: give it the address of another founder, or empty its data directory"}
+	case !compat.At(m.FeatureLevel).Elastic:
+		return JoinResponse{Refusal: "the cluster is at an older feature level, at which no node can join: update all nodes, then run ringraft cluster upgrade"}
+	case !compat.Allows(a.Features.Newest, m.FeatureLevel):
+		return JoinResponse{Refusal: fmt.Sprintf("the cluster is at feature level %d, and this version knows levels up to %d: install the version of the other nodes",
+			m.FeatureLevel, a.Features.Newest)}
+	case a.Witness && !compat.At(m.FeatureLevel).ColdReplicas:
+		return JoinResponse{Refusal: fmt.Sprintf("a witness needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.ColdReplicas)}
+	case a.Slots != "" && a.Slots != m.Hash.String():
+		return JoinResponse{Refusal: "--slots " + OtherHash(a.Slots, m.Hash)}
+	case a.Peer == "" || a.Native == "":
+		return JoinResponse{Refusal: "the node names no addresses"}
+	}
+	joined := metagroup.AtLevel(placement.Node{ID: from.Node, Incarnation: from.Incarnation, Native: a.Native, Peer: a.Peer, Zone: a.Zone, Room: a.Room, Witness: a.Witness}, ad.Map())
+	var result meta.Result
+	if listed && old.Incarnation != from.Incarnation && (old.State != placement.Lost || a.Damaged) {
+		result = ad.readmit(ctx, joined)
+	} else {
+		result = ad.Meta().ChangeRepeatedly(ctx, meta.Command{Join: &joined})
+	}
+	if err := result.Err(); err.Is(op.ErrRefused) {
+		return JoinResponse{Refusal: err.Message}
+	} else if err != nil {
+		return JoinResponse{Busy: err.Message}
+	}
+	w := JoinResponse{Cluster: id.Cluster, Members: map[string]string{}, Peers: map[string]string{}}
+	m = *ad.Map()
+	now, known := m.Node(from.Node)
+	if !known || now.Incarnation != from.Incarnation {
+		return JoinResponse{Busy: "this node has not heard of the new one yet"}
+	}
+	w.Epoch = now.Joined
+	for _, other := range m.Nodes { // any of them may lead the meta group by the time when it sends the map
+		w.Members[other.ID] = other.Incarnation
+		if slices.Contains(m.Voters(), other.ID) {
+			w.Peers[other.ID] = other.Peer
+		}
+	}
+	return w
+}

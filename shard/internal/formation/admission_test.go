@@ -1,0 +1,25 @@
+package formation
+
+import (
+	"context"
+	"testing"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
+)
+
+// emptyWelcome answers a node that wants to join with a welcome that has no members.
+type emptyWelcome struct{ peercall.Network }
+
+func (*emptyWelcome) CallAt(context.Context, string, []byte) ([]byte, error) {
+	return op.EncodeDetail(JoinResponse{Cluster: "c"}), nil
+}
+
+func TestAWelcomeWithoutMembersIsIgnored(t *testing.T) {
+	t.Parallel()
+	ap := applicant{peers: peercall.New(peercall.Config{})}
+	ap.peers.Connect(new(emptyWelcome))
+	if w, _ := ap.apply(t.Context(), []string{"n1:2"}, Disk{}); w.Busy == "" {
+		t.Errorf("got %+v, want a reason to wait", w)
+	}
+}

@@ -1,0 +1,99 @@
+package formation
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/clusterid"
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
+)
+
+// ClusterSpec has the fields of shard.Config that describe a new cluster.
+type ClusterSpec struct {
+	Groups, Replicas, MemoryCopies int
+	OneLeader                      bool
+	MaxBytes                       int64 // of each group
+	MaxMemory, Room                int64
+	MaxMemoryPolicy                string
+	Users                          []access.Account
+	FeatureLevel                   uint64
+}
+
+// firstPlanner plans the first map of a cluster, if this founder is its first leader.
+type firstPlanner struct {
+	spec       ClusterSpec
+	peers      *peercall.Client
+	membership *Membership
+	witnesses  []string // the founders that have said so to this node; the others tell the first map themselves
+}
+
+// Planner returns the function that plans the first map. The node must have entered its cluster.
+func (s *Starter) Planner(spec ClusterSpec) func(context.Context) (placement.Map, error) {
+	p := &firstPlanner{spec: spec, peers: s.Peers, membership: s.Membership, witnesses: s.witnesses}
+	return p.firstMap
+}
+
+// firstMap plans a new cluster from the members that formed it.
+func (p *firstPlanner) firstMap(ctx context.Context) (placement.Map, error) {
+	id := p.membership.Store.Identity()
+	var nodes []placement.Node
+	for _, name := range slices.Sorted(maps.Keys(id.Members)) {
+		addr := p.membership.Address(name)
+		nodes = append(nodes, placement.Node{ID: name, Incarnation: id.Members[name], Peer: addr, Witness: slices.Contains(p.witnesses, name)})
+	}
+	if len(nodes) > p.spec.Replicas {
+		tasks.InParallel(nodes, func(i int, n placement.Node) { nodes[i].Zone = p.zoneOf(ctx, n.ID) })
+	}
+	settings := placement.Settings{MaxBytes: op.DefaultMaxBytes, MaxValueBytes: op.MaxValueLimit}
+	if p.spec.MemoryCopies != p.spec.Replicas {
+		settings.MemoryCopies = p.spec.MemoryCopies
+	}
+	first, err := placement.New(id.Cluster, nodes, p.spec.Groups, p.spec.Replicas, settings)
+	if p.spec.OneLeader {
+		first = first.WithOneLeader()
+	}
+	first.Settings.MaxBytes = p.spec.MaxBytes
+	first.FeatureLevel = p.spec.FeatureLevel
+	first.Hash = clusterid.Hash(id.Cluster)
+	first.Users = p.spec.Users
+	first.Archive.AwaitsRestore = p.membership.wantsRestore() && compat.At(first.FeatureLevel).Transfers
+	if compat.At(first.FeatureLevel).MemoryRules && (p.spec.Room > 0 || p.spec.MaxMemory > 0) {
+		first.Settings.Automatic, first.Settings.MaxMemory = true, p.spec.MaxMemory
+		for i := range first.Nodes {
+			if !first.Nodes[i].Witness {
+				first.Nodes[i].Room = p.spec.Room // until each node tells its own
+			}
+		}
+	}
+	if err == nil && compat.At(first.FeatureLevel).MemoryRules && p.spec.MaxMemoryPolicy != "" {
+		var chosen placement.Map
+		chosen, err = first.WithSetting("maxmemory-policy", p.spec.MaxMemoryPolicy)
+		first.Settings = chosen.Settings
+	}
+	return first, err
+}
+
+// zoneOf asks a member for its zone. It returns "" if there is no answer: then replicas move once the member has told its zone.
+func (p *firstPlanner) zoneOf(ctx context.Context, node string) string {
+	if node == p.membership.Flags.Node {
+		return p.membership.Flags.Zone
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*consensus.CallTimeout)
+	defer cancel()
+	for ctx.Err() == nil {
+		var g Greeting
+		err := p.peers.Ask(ctx, node, peercall.Greet, Greeting{Hash: p.membership.Flags.Hash}, &g)
+		if err == nil {
+			return g.Zone
+		}
+		tasks.Pause(ctx, greetPeriod)
+	}
+	return ""
+}

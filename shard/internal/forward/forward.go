@@ -1,0 +1,176 @@
+package forward
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
+)
+
+// This file forwards requests to other nodes, and serves those that they forward. Writes for one group that arrive together share one
+// call, a write batch. So a write needs no goroutine and no timer at either node.
+//
+//   - A forwarded request is never forwarded again.
+//   - A write without an answer has an unknown outcome, unless it was certainly not delivered.
+//   - At most MaxCalls calls are served at once. Reads that wait for a change have a bound of their own.
+//
+// See docs/decisions/0090-order-of-pipelines.md.
+
+// Config has the dependencies of [New].
+type Config struct {
+	Context    context.Context // ends with the node
+	Peers      *peercall.Client
+	Background *tasks.Group
+	Map        func() *placement.Map
+	Leader     func(group uint64) (node string, reign context.Context)
+	Serve      func(op.Request, op.Replier) // on this node
+	MaxWaits   int64                        // how many forwarded reads may wait for a change
+}
+
+// Forwarder sends requests to other nodes, and serves those that they send.
+type Forwarder struct {
+	Config
+
+	serving atomic.Int64 // calls of other nodes
+	waiting atomic.Int64 // further ones, which wait for a change
+	batches openBatches
+	Sent    atomic.Int64 // requests of clients that went to other nodes, see RequestsIn
+}
+
+// New returns a forwarder without open batches.
+func New(c Config) *Forwarder {
+	return &Forwarder{Config: c, batches: openBatches{open: map[destination]*writeBatch{}}}
+}
+
+const (
+	// MaxCalls is how many requests of other nodes are served at the same time. The network
+	// limits their memory.
+	MaxCalls = 1024
+	// leaderTimeout is how long a write that may be repeated waits for a node that still leads.
+	leaderTimeout = 2 * time.Second
+)
+
+// Forward is [Node.Forward].
+func (f *Forwarder) Forward(ctx context.Context, node string, req op.Request) op.Result {
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout(req))
+	defer cancel()
+	f.Sent.Add(RequestsIn(req.Op))
+	b, err := f.Peers.Call(ctx, node, req.AppendTo([]byte{byte(peercall.Serve)}))
+	if err != nil {
+		return op.Fail(peercall.NoAnswerError(lostKind(req), node, err))
+	}
+	return peercall.DecodeAnswer(lostKind(req), node, b)
+}
+
+// RequestsIn returns for how many requests of clients an operation counts when it is forwarded.
+func RequestsIn(o op.Op) int64 {
+	if series, ok := o.(op.Series); ok {
+		return int64(len(series.Ops))
+	}
+	_, namesKeys := o.(op.Keyful)
+	if !namesKeys || op.SpecOf(o.Code()).Class == op.ClassPart { // mostly the node's own work
+		return 0
+	}
+	return 1
+}
+
+// WhileLeading implements shard.Node.WhileLeading.
+func (f *Forwarder) WhileLeading(ctx context.Context, node string, group uint64, until time.Time) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	late := time.AfterFunc(time.Until(until), func() {
+		f.awaitOtherLeader(ctx, destination{node, group})
+		cancel(context.DeadlineExceeded)
+	})
+	return ctx, func() {
+		late.Stop()
+		cancel(nil)
+	}
+}
+
+func (f *Forwarder) awaitOtherLeader(ctx context.Context, to destination) {
+	leader, reign := f.Leader(to.group)
+	if leader != to.node {
+		return
+	}
+	select {
+	case <-reign.Done():
+	case <-time.After(leaderTimeout):
+	case <-ctx.Done():
+	}
+}
+
+// forwardTimeout is how long to wait for an answer. If a repeat does no harm, it is short enough to try
+// another node afterwards.
+func forwardTimeout(req op.Request) time.Duration {
+	switch {
+	case op.Has(req.Op, op.ReadOnly):
+		return consensus.ReadTimeout + time.Duration(op.PatienceOf(req.Op))*time.Millisecond
+	case op.Has(req.Op, op.Repeatable), req.Session != 0:
+		return leaderTimeout
+	}
+	return consensus.WriteTimeout
+}
+
+// ServeCall serves a request that another node has forwarded, and returns the encoded result.
+func (f *Forwarder) ServeCall(ctx context.Context, request []byte) ([]byte, error) {
+	req, err := op.DecodeRequest(request)
+	if err != nil {
+		refusal := op.Fail(op.Invalid("request", "%v", err))
+		return refusal.AppendTo(nil), nil
+	}
+	calls := &f.serving
+	limit := int64(MaxCalls)
+	if op.PatienceOf(req.Op) > 0 {
+		calls = &f.waiting
+		limit = f.MaxWaits
+	}
+	inProgress := calls.Add(1)
+	defer calls.Add(-1)
+	answer := make(encodedReply, 1)
+	if inProgress > limit {
+		answer.Reply(op.Fail(errTooManyForwarded(limit)))
+	} else {
+		f.Serve(req, answer)
+	}
+	select {
+	case b := <-answer:
+		return b, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func errTooManyForwarded(limit int64) *op.Error {
+	return op.Unavailable("%d requests from other nodes are in progress, the limit", limit)
+}
+
+// serveEncoded serves a request of another node. It does not forward the request again.
+func (f *Forwarder) serveEncoded(request []byte, reply op.Replier) {
+	req, err := op.DecodeRequest(request)
+	if err != nil {
+		reply.Reply(op.Fail(op.Invalid("request", "%v", err)))
+		return
+	}
+	f.Serve(req, reply)
+}
+
+// encodedReply encodes an answer at once, since it must not keep the answer's memory.
+type encodedReply chan []byte
+
+func (r encodedReply) Reply(res op.Result) { r <- res.AppendTo(make([]byte, 0, encodedSize(&res))) }
+
+// encodedSize is an estimate. A buffer that grows step by step would copy large answers several times.
+func encodedSize(res *op.Result) int { return res.Payload() + 64*(1+len(res.Items)) }
+
+// lostKind is the outcome of a request whose answer is lost.
+func lostKind(req op.Request) op.Kind {
+	if op.Has(req.Op, op.ReadOnly) {
+		return op.KindUnavailable
+	}
+	return op.KindUnknown
+}

@@ -1,0 +1,106 @@
+package group
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/txn"
+)
+
+// Do applies an operation in its group, on whichever node. See shard.Do.
+type Do func(ctx context.Context, o op.Op, doubted *bool) op.Result
+
+// ReplyFunc is an op.Replier for operations that the node proposes itself.
+type ReplyFunc func(op.Result)
+
+func (f ReplyFunc) Reply(res op.Result) { f(res) }
+
+// Encode encodes an operation that the node proposes itself.
+func Encode(o op.Write) []byte { return op.AppendCommand(nil, op.Command{Op: o}) }
+
+// Propose queues an encoded operation, with its marks if all nodes know them.
+func (g *Group) Propose(o op.Op, raw []byte, reply op.Replier) {
+	var few [8]byte
+	marks := g.AppendMarks(few[:0], o)
+	if patience := g.delayOf(o); patience > 0 {
+		g.Batcher.Piggyback(raw, marks, reply, patience)
+	} else {
+		g.Batcher.AddAt(g.DueTime(o), raw, marks, reply)
+	}
+}
+
+// AppendMarks returns nil unless all nodes know marks.
+func (g *Group) AppendMarks(b []byte, o op.Op) []byte {
+	if !compat.At(g.Map().FeatureLevel).ReadLeases {
+		return nil
+	}
+	return g.Hash.AppendMarks(b, o)
+}
+
+// cleanupDelay is how long a write that only cleans up waits for others. It is below the time after which a node repeats it.
+const cleanupDelay = 50 * time.Millisecond
+
+// delayOf returns how long a write may wait for another one, or 0.
+func (g *Group) delayOf(o op.Op) time.Duration {
+	if o.Code() == op.CodeEndTxns || op.ConfirmsDeliveries(o) {
+		return cleanupDelay
+	}
+	finish, _ := o.(op.Finish)
+	if !finish.Commit || !compat.At(g.Map().FeatureLevel).FewerRounds || !g.FSM.PreparedQuietly(finish.Attempt) {
+		return 0
+	}
+	patience := g.Flusher.CommitTime() // no later write would lose more than that
+	if !txn.IsNumberOf(g.Self, finish.Attempt.Number) {
+		patience *= 2 // the reply and the client's next write travel between the nodes
+	}
+	return patience
+}
+
+// AwaitFinished waits for the prepared transactions that may have been acknowledged.
+func (g *Group) AwaitFinished(ctx context.Context) error {
+	if !g.FSM.HasLocks() {
+		return nil
+	}
+	defer g.Batcher.Urge()()
+	return g.FSM.AwaitFinished(ctx)
+}
+
+// ProposeAlone applies an operation in an entry without marks, so no replica answers reads from memory before it has applied it.
+func (g *Group) ProposeAlone(ctx context.Context, o op.Write) op.Result {
+	res := g.Raft.Do(ctx, g.entryOf(o))
+	if res.Err != nil {
+		return op.Fail(batch.Failure(res.Err))
+	}
+	return res.Answer.([]op.Result)[0] // a state machine that has halted is an error
+}
+
+// ProposeStep proposes a step of a restore or a split, unless the last one has no outcome yet. It does not wait.
+func (g *Group) ProposeStep(o op.Write) {
+	if g.StepInFlight.CompareAndSwap(false, true) {
+		g.Raft.Propose(g.entryOf(o), func(consensus.Result) { g.StepInFlight.Store(false) })
+	}
+}
+
+// entryOf returns an entry of one operation, without marks.
+func (g *Group) entryOf(o op.Write) []byte {
+	var entry op.EntryBuilder
+	entry.Add(Encode(o))
+	return entry.Build(g.LogTime(), nil)
+}
+
+// firstEntry returns the first entry of this leader.
+func (g *Group) firstEntry() []byte {
+	var first op.EntryBuilder
+	if compat.At(g.Map().FeatureLevel).Coordination {
+		first.Add(op.AppendCommand(nil, op.Command{Op: op.Lead{}}))
+	}
+	return first.Build(g.LogTime(), nil)
+}
+
+func (g *Group) EmptyEntry() []byte {
+	return new(op.EntryBuilder).Build(g.LogTime(), nil)
+}

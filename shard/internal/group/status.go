@@ -1,0 +1,111 @@
+package group
+
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/health"
+)
+
+func ReplicaStatus(group uint64, r consensus.Status) op.ReplicaStatus {
+	s := op.ReplicaStatus{Group: group, Role: r.Role, Term: r.Term, Commit: r.Commit, Applied: r.Applied, Voters: r.Voters, SnapshotDamaged: r.SnapshotDamaged}
+	s.Stalled = r.Stalled
+	if r.WriteError != nil {
+		s.Reason = "its last write failed: " + r.WriteError.Error()
+	}
+	return s
+}
+
+// Status describes Raft and the state.
+func (g *Group) Status() op.ReplicaStatus {
+	if g.Raft.Cold() {
+		return g.coldStatus()
+	}
+	s := ReplicaStatus(g.ID, g.Raft.Status())
+	mark, stats := g.FSM.Mark(), g.Stats()
+	s.Applied, s.Digest = mark.Index, mark.Digest
+	s.Keys, s.Expiring, s.Bytes, s.Time = stats.Keys, stats.Expiring, stats.Bytes, g.FSM.Time()
+	if stats.Databases[0].Keys != stats.Keys {
+		s.Databases = new(stats.Databases)
+	}
+	s.Protected = stats.ProtectedBytes
+	s.LargestSlot = stats.LargestSlot
+	s.Shedding = stats.Shedding || g.FSM.SnapshotOutdated()
+	s.Dormant = g.Raft.Dormant() != nil
+	s.Sessions, s.SessionBytes, s.Locks = stats.Sessions, stats.SessionBytes, stats.Locks
+	s.NamedLocks, s.Waits = stats.NamedLocks, stats.Waits
+	s.Migrating = stats.Migrating
+	s.Limit, s.Evicted, s.Expired = stats.Settings.MaxBytes, stats.Evicted, stats.Expired
+	s.EvictedPersistent, s.Rules = stats.EvictedPersistent, g.FSM.Rules()
+	s.MemoryUsed, s.MemoryHeld = stats.MemoryUsed, stats.MemoryHeld
+	if g.Raft.Leader() == "" {
+		s.Last = g.lastEntry()
+	}
+	switch c := g.Placement().Change; {
+	case c == nil || s.Role != health.RoleLeader:
+	case c.Surplus:
+		s.Progress = &op.Progress{Step: "finishing"}
+	case c.Child == nil:
+		s.Progress = newProgress(c.Add, g.Raft.Members(), g.Raft.Sending(c.Add))
+	case g.FSM.Lineage().Split == c.ID:
+		s.Progress = &op.Progress{Step: "finishing"}
+	default:
+		s.Progress = &op.Progress{Step: "copying"}
+	}
+	return s
+}
+
+// coldStatus has nothing of the state, which a waking replica has only in part.
+func (g *Group) coldStatus() op.ReplicaStatus {
+	status := g.Raft.Status()
+	s := ReplicaStatus(g.ID, status)
+	s.Applied = 0
+	s.Cold = true
+	s.Waking = g.Raft.Waking()
+	s.Stored = g.Raft.Reached()
+	s.SnapshotBytes = status.SnapshotBytes
+	if g.Raft.Leader() == "" {
+		s.Last = g.lastEntry()
+	}
+	return s
+}
+
+// newProgress returns how far a new replica is, from the members of its group and the snapshot that the leader sends to it.
+func newProgress(add placement.Replica, members []consensus.Member, sending consensus.Sending) *op.Progress {
+	p := &op.Progress{Step: "starting", Sent: sending.Sent, Size: sending.Size}
+	if i := slices.IndexFunc(members, func(m consensus.Member) bool { return m.Replica == add }); i >= 0 {
+		switch {
+		case members[i].Votes:
+			p.Step = "finishing"
+		case p.Size > 0:
+			p.Step = "copying"
+		default:
+			p.Step = "catching up"
+		}
+	}
+	if p.Sent > 0 {
+		p.Left = int64(float64(p.Size-p.Sent) / float64(p.Sent) * float64(sending.For.Milliseconds()))
+	}
+	return p
+}
+
+// Stats leaves out the keys that the cluster map has given to a child, also before the group's log says so.
+func (g *Group) Stats() raftfsm.Stats {
+	end, known := EndOfSplit(g.FSM.Lineage(), g.Map(), g.ID)
+	stats := g.FSM.Stats()
+	if known && end.Gone {
+		return stats.WithoutLeaving()
+	}
+	return stats
+}
+
+// lastEntry returns the newest entry of a running replica. After a restart, it applies its log only when a leader tells it to.
+func (g *Group) lastEntry() op.LastEntry {
+	command, _ := g.Raft.LastCommand()       // after an error, the state is all that is known
+	entry, _ := op.DecodeEntry(command.Data) // there is none if the snapshot has all
+	entry.Time -= max(g.LogOffset(), g.Map().LogOffset)
+	return op.LastEntry{Term: command.Term, Index: max(command.Index, g.FSM.Applied()), Time: max(entry.Time, g.FSM.Time())}
+}

@@ -1,0 +1,74 @@
+package hosting
+
+import (
+	"sync/atomic"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/split"
+	"github.com/ringraft/ringraft/shard/internal/timing"
+)
+
+// This file has a node's periodic work. A group's leader removes expired records, puts back undelivered elements, and finishes
+// abandoned transactions.
+//
+//   - Replicated state changes only through the log, so all replicas do the same.
+//   - The loop never waits for another node. Such work runs in the background, once at a time per kind and group.
+//
+// See docs/decisions/0011-cross-group-transactions.md and docs/decisions/0072-deliveries.md.
+
+const (
+	// balanceTicks and auditTicks are how many beats pass between checks for a better leader, and
+	// between comparisons of digests: about a second, and two.
+	balanceTicks = 7
+	auditTicks   = 13
+)
+
+// Maintenance is a node's periodic work.
+type Maintenance struct {
+	manager   *Manager
+	splitRoom *split.Memory
+	urgent    atomic.Bool // see BalanceSoon
+}
+
+// NewMaintenance returns the maintenance of a manager's replicas, and of the meta group.
+func NewMaintenance(rs *Manager) *Maintenance {
+	return &Maintenance{manager: rs, splitRoom: split.NewMemory(split.MemoryConfig{Self: rs.Self, Replicas: rs.Table.splitParts, Map: rs.Map})}
+}
+
+// BalanceSoon lets the leaders here look for better ones at the next beat.
+func (mt *Maintenance) BalanceSoon() { mt.urgent.Store(true) }
+
+// Run does the periodic work of all groups in one goroutine. With a ticker per group, many idle
+// groups would cost a node more than everything else. Work that waits for other nodes runs beside
+// it.
+func (mt *Maintenance) Run() {
+	for beat := 1; tasks.Pause(mt.manager.Context, consensus.UntilNext(timing.Tick)); beat++ {
+		mt.manager.TimeSource.Check()
+		mt.manager.Majorities.Check()
+		urgent := mt.urgent.Swap(false)
+		balance := urgent || beat%balanceTicks == 0
+		if balance {
+			if m := mt.manager.Meta(); m != nil {
+				m.Raft.CheckCommits()
+				m.Manage()
+			}
+		}
+		for _, r := range mt.manager.Table.All() {
+			r.duties.Maintain()
+			r.Reads.Maintain()
+			r.restore.Follow()
+			mt.splitRoom.Maintain(r.split)
+			r.role.follow()
+			if balance {
+				r.Group.Raft.CheckCommits()
+				r.Handover.CheckLeader()
+				r.members.Check()
+				r.duties.WarnOfEvictions()
+			}
+			if beat%auditTicks == 0 {
+				r.Auditor.Check()
+			}
+		}
+	}
+}

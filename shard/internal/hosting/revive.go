@@ -1,0 +1,65 @@
+package hosting
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/consensus"
+)
+
+// revive creates the first replica of a group that has lost its majority, from the old one here.
+func (rs *Manager) revive(placed placement.Group) error {
+	next, old := placed.Replicas[0], placed.Revived
+	if running := rs.Table.remove(placed.ID); running != nil {
+		if err := running.Close(); err != nil {
+			return err
+		}
+	}
+	fsm := raftfsm.New(raftfsm.Config{Group: fmt.Sprint(placed.ID), Hash: rs.Map().Hash, Logger: rs.Log})
+	if _, err := consensus.Revive(rs.Store, placed.ID, old.Generation, fsm); err != nil {
+		return err
+	}
+	rs.Log.Info("the group recovers from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()+rs.Map().WallOffset).UTC())
+	state, first, err := fsm.ReviveAt(rs.TimeSource.Now(), rs.Map().FeatureLevel)
+	if err != nil {
+		return err
+	}
+	defer state.Release()
+	snapshot, write := io.Pipe()
+	go func() { _ = state.Persist(pipeSink{write}) }()
+	seed := consensus.Seed{Group: placed.ID, Generation: next.Generation, Members: consensus.Members{Voters: placed.Replicas}, Index: first}
+	return errors.Join(seed.Store(rs.Store, snapshot), snapshot.Close())
+}
+
+// pipeSink lets a snapshot be read while it is written.
+type pipeSink struct{ *io.PipeWriter }
+
+func (pipeSink) ID() string      { return "" }
+func (s pipeSink) Cancel() error { return s.CloseWithError(errors.New("the state cannot be written")) }
+
+// LastEntryOf returns the newest entry of a replica that does not run.
+func LastEntryOf(store consensus.Store, group, generation uint64) (op.LastEntry, error) {
+	command, err := consensus.LastCommand(store, group, generation)
+	last := op.LastEntry{Term: command.Term, Index: command.Index}
+	switch {
+	case err != nil:
+	case len(command.Data) > 0:
+		var entry op.Entry
+		entry, err = op.DecodeEntry(command.Data)
+		last.Time = entry.Time
+	case command.Index > 0:
+		err = consensus.ReadSnapshot(store, group, generation, func(snapshot io.Reader) (err error) {
+			last.Time, err = raftfsm.TimeOf(snapshot)
+			return err
+		})
+	}
+	if err != nil {
+		return last, fmt.Errorf("the last entry of group %d: %w", group, err)
+	}
+	return last, nil
+}

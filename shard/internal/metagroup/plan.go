@@ -1,0 +1,198 @@
+package metagroup
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/timing"
+)
+
+// The leader of the meta group decides which groups get other replicas, and who votes in the meta group.
+
+// management is what that leader remembers. Only manage uses it, but for running and silent.told.
+type management struct {
+	running   atomic.Bool
+	surveyed  time.Time        // when this leader has last asked all nodes
+	report    placement.Report // what they answered
+	silent    silentNodes      // that it does not reach
+	evened    atomic.Uint64    // the newest generation of replicas with which this node has seen even leaders
+	cooled    bool             // this leader has made replicas cold since, which changes the preferred leaders
+	inspected uint64           // the epoch of the last map that noteEvenLeaders has seen
+}
+
+// Manage does that in the background, if this node leads the meta group.
+func (m *Replica) Manage() {
+	m.noteEvenLeaders()
+	if !compat.At(m.Map().FeatureLevel).Elastic || !m.Raft.Leads() && m.silent.published.Load() == nil {
+		return
+	}
+	m.background.StartUnlessRunning(&m.running, func() {
+		if !m.Raft.Leads() {
+			m.silent.known = nil
+			m.silent.published.Store(nil)
+			return
+		}
+		ctx, cancel := context.WithTimeout(m.ctx, 2*consensus.WriteTimeout)
+		defer cancel()
+		if m.Clock.Status().Skew != 0 || m.Slow() && m.Raft.LedFor(timing.MinLeadership) {
+			// The groups of a standalone cluster choose in the same order, so they all move once.
+			successors := slices.Sorted(slices.Values(m.Raft.Voters()))
+			_, err := m.Peers.HandOver(ctx, m.Raft, successors, m.Raft.HandOver)
+			if err == nil {
+				return
+			}
+		}
+		m.replaceSilent(ctx)
+		m.arrangeVoters(ctx)
+		m.plan(ctx)
+		m.evenLeaders(ctx)
+		m.followData(ctx)
+	})
+}
+
+// plan begins the changes that groups need. It asks all nodes only if there may be some, and from time to time.
+func (m *Replica) plan(ctx context.Context) {
+	cluster := *m.Map()
+	if len(cluster.Next(m.lastReport(cluster))) == 0 && time.Since(m.surveyed) < surveyPeriod(cluster) {
+		return
+	}
+	m.surveyed, m.report = time.Now(), health.NewReport(m.Statuses(ctx, meta.NodeIDs(cluster)))
+	for _, split := range cluster.BlockingSplits(m.report) {
+		const why = "a repair comes first"
+		aborted := m.Propose(ctx, meta.Command{End: &meta.ChangeEnd{Group: split.Group, ID: split.Change.ID}, Why: why})
+		if err := aborted.Err(); err != nil {
+			m.Log.Debug("the split cannot be aborted now", "group", split.Group, "err", err)
+			return
+		}
+		m.Log.Info("the split was aborted", "group", split.Group, "child", split.Change.Child.Group, "reason", why)
+		cluster = *m.Map()
+	}
+	if division, due := cluster.NextDivision(m.report); due {
+		divided := m.Propose(ctx, meta.Command{Division: &division})
+		if err := divided.Err(); err != nil {
+			m.Log.Debug("the groups' shares cannot change now", "err", err)
+			return
+		}
+		cluster = cluster.WithDivision(division).WithLimits()
+	}
+	for _, p := range cluster.Next(m.report) {
+		command := meta.Command{Begin: &p}
+		if p.Change.Roles != nil {
+			command.Why = p.Change.Why
+		}
+		if err := m.Propose(ctx, command).Err(); err != nil {
+			m.Log.Debug("membership change cannot start", "group", p.Group, "err", err)
+			return
+		}
+		if p.Change.Roles != nil {
+			m.cooled = m.cooled || p.Change.Drop != nil
+			m.Log.Info("a replica changes its role", "group", p.Group, "reason", p.Summary().String())
+			continue
+		}
+		m.Log.Info("membership change started", "group", p.Group, "peer", p.Change.Add.Node, "reason", p.Change.Why)
+	}
+}
+
+// evenLeaders spreads the leaders for cluster clients, once after replicas have moved. So an operator's transfer lasts until the next move.
+func (m *Replica) evenLeaders(ctx context.Context) {
+	cluster := *m.Map()
+	generation := newestGeneration(cluster)
+	moved := generation > max(m.evened.Load(), 1) || m.cooled
+	changing := slices.ContainsFunc(cluster.Groups, func(g placement.Group) bool { return g.Change != nil || g.Undivided })
+	if !moved || changing || !m.report.ClusterPort || cluster.Settings.Unbalanced != 0 {
+		return
+	}
+	for _, leader := range cluster.EvenLeaders() {
+		result := m.Propose(ctx, meta.Command{Prefer: &meta.Preference{Group: leader.Group, Node: leader.Node}})
+		if err := result.Err(); err != nil {
+			m.Log.Debug("the preferred leader cannot change now", "group", leader.Group, "err", err)
+			return
+		}
+	}
+	m.evened.Store(generation)
+	m.cooled = false
+}
+
+// noteEvenLeaders runs on all nodes, so that the next meta leader does not repeat evenLeaders.
+func (m *Replica) noteEvenLeaders() {
+	cluster := *m.Map()
+	if cluster.Epoch == m.inspected {
+		return
+	}
+	m.inspected = cluster.Epoch
+	generation := newestGeneration(cluster)
+	changing := slices.ContainsFunc(cluster.Groups, func(g placement.Group) bool { return g.Change != nil })
+	if !changing && generation > m.evened.Load() && len(cluster.EvenLeaders()) == 0 {
+		m.evened.Store(generation)
+	}
+}
+
+// newestGeneration grows with each move and split. It is 1 for a first map.
+func newestGeneration(cluster placement.Map) (generation uint64) {
+	for _, g := range cluster.Groups {
+		for _, r := range g.Replicas {
+			generation = max(generation, r.Generation)
+		}
+	}
+	return generation
+}
+
+// surveyTime is the time between two surveys for each node, while groups share their room.
+const surveyTime = 100 * time.Millisecond
+
+// surveyPeriod returns how long the sizes of the groups are good for.
+func surveyPeriod(cluster placement.Map) time.Duration {
+	if cluster.SharesRoom() {
+		return min(time.Duration(len(cluster.Nodes))*surveyTime, health.CalmPeriod)
+	}
+	return health.CalmPeriod
+}
+
+// followData hands the leadership to a node with warm replicas, if this one is the master of a standalone cluster and has none. It would have to
+// forward every command.
+func (m *Replica) followData(ctx context.Context) {
+	cluster := m.Map()
+	idle := func(node string) bool {
+		return !slices.ContainsFunc(cluster.Replicas(node), func(id uint64) bool {
+			g, _ := cluster.Group(id)
+			return !g.IsCold(node)
+		})
+	}
+	if !m.report.Standalone || !idle(m.Self.ID) || !m.Raft.LedFor(timing.MinLeadership) {
+		return
+	}
+	hosts := slices.DeleteFunc(slices.Clone(m.Raft.Voters()), func(id string) bool {
+		node, _ := cluster.Node(id)
+		return idle(id) || node.State != placement.Member || m.report.Unfit[id]
+	})
+	if _, err := m.Peers.HandOver(ctx, m.Raft, hosts, m.Raft.HandOver); err != nil {
+		m.Log.Debug("no node with replicas can become the master now", "err", err)
+	}
+}
+
+// lastReport returns the sizes that the last survey found, and the nodes that are silent now. It takes all roles to be as the map says,
+// so plan asks the nodes until a change of roles is complete.
+func (m *Replica) lastReport(cluster placement.Map) placement.Report {
+	return placement.Report{
+		Silent: m.Unreachable(cluster), Absent: m.silent.absent(), Bytes: m.report.Bytes, Memory: m.report.Memory, Logical: m.report.Logical,
+		Usage: m.report.Usage, Dormant: m.report.Dormant, Standalone: m.report.Standalone, ClusterPort: m.report.ClusterPort,
+	}
+}
+
+// Unreachable returns the nodes that this one does not reach.
+func (m *Replica) Unreachable(cluster placement.Map) map[string]bool {
+	silent := map[string]bool{}
+	for _, node := range cluster.Nodes {
+		silent[node.ID] = !m.reaches(node.ID)
+	}
+	return silent
+}
+
+func (m *Replica) reaches(node string) bool { return node == m.Self.ID || m.Peers.Reachable(node) }

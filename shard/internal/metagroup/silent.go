@@ -1,0 +1,115 @@
+package metagroup
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/health"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+)
+
+// The meta leader gives up nodes that are silent for too long. Then other nodes get their replicas.
+
+// minSuspension is the least time between two looks that shows that this node stood still: somebody has paused it, or its machine.
+const minSuspension = time.Minute
+
+// silentNodes are the nodes that the meta leader does not reach. Only manage uses known and looked, and any goroutine told.
+type silentNodes struct {
+	known     map[string]*silentNode
+	updated   time.Time                    // when known was last brought up to date
+	published atomic.Pointer[[]op.Silence] // the same, for the status
+}
+
+// silentNode is what the meta leader knows of a node that it does not reach.
+type silentNode struct {
+	since   time.Time
+	epoch   uint64    // of the map by which kept was found
+	checked time.Time // when it was found
+	kept    string    // why other nodes do not get its replicas, or ""
+}
+
+// absent returns [placement.Report.Absent].
+func (s *silentNodes) absent() map[string]bool {
+	absent := map[string]bool{}
+	for id, node := range s.known {
+		absent[id] = s.updated.Sub(node.since) >= placement.WakeAfter
+	}
+	return absent
+}
+
+// Silences returns the nodes that this one does not reach, if it leads the meta group.
+func (m *Replica) Silences() []op.Silence {
+	all := m.silent.published.Load()
+	if all == nil {
+		return nil
+	}
+	return *all
+}
+
+// replaceSilent gives up one node that has been silent for too long.
+func (m *Replica) replaceSilent(ctx context.Context) {
+	cluster, now := *m.Map(), time.Now()
+	report := m.lastReport(cluster)
+	m.noteSilent(cluster, report.Silent, now)
+	patience := cluster.Settings.Patience()
+	var all []op.Silence
+	var due string
+	for _, id := range slices.Sorted(maps.Keys(m.silent.known)) {
+		s := m.silent.known[id]
+		left := max(patience-now.Sub(s.since), 0)
+		if s.epoch != cluster.Epoch || now.Sub(s.checked) >= health.CalmPeriod {
+			s.epoch, s.checked, s.kept = cluster.Epoch, now, ""
+			if err := cluster.CheckSilent(id, report); err != nil {
+				s.kept = meta.Refusal(err).Message
+			}
+		}
+		told := op.Silence{Node: id, For: now.Sub(s.since).Milliseconds(), Left: left.Milliseconds(), Kept: s.kept}
+		switch {
+		case patience == 0:
+			told.Kept = "replace-after is off"
+		case 3*len(m.silent.known) > len(cluster.Nodes): // then the network is the cause, and copying would not help
+			told.Kept = "more than a third of all nodes are silent"
+		}
+		if told.Kept == "" && left == 0 {
+			due = id
+		}
+		all = append(all, told)
+	}
+	m.silent.published.Store(&all)
+	if due == "" {
+		return
+	}
+	m.Log.Info("a node is declared lost: it has been silent for too long, and others get its replicas", "peer", due, "since", m.silent.known[due].since)
+	if err := m.Propose(ctx, meta.Command{State: &meta.NodeState{Node: due, State: "lost"}, Why: "it has been silent for " + health.Roughly(patience.Milliseconds())}).Err(); err != nil {
+		m.Log.Debug("the node cannot be replaced now", "peer", due, "err", err)
+	}
+}
+
+// noteSilent notes since when this node does not reach others. Time in which it stood still does not count, since all nodes may have
+// been paused together.
+func (m *Replica) noteSilent(cluster placement.Map, unreachable map[string]bool, now time.Time) {
+	if m.silent.known == nil {
+		m.silent.known = map[string]*silentNode{}
+	}
+	if pause := now.Sub(m.silent.updated); pause >= minSuspension {
+		for _, s := range m.silent.known {
+			s.since = s.since.Add(pause)
+		}
+	}
+	m.silent.updated = now
+	for id := range m.silent.known {
+		if node, _ := cluster.Node(id); !unreachable[id] || node.State == placement.Lost {
+			delete(m.silent.known, id)
+		}
+	}
+	for _, node := range cluster.Nodes {
+		if m.silent.known[node.ID] == nil && unreachable[node.ID] && node.State != placement.Lost {
+			m.silent.known[node.ID] = &silentNode{since: now}
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package peercall
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+)
+
+// Network carries calls. shard.Peers describes its methods.
+type Network interface {
+	Call(ctx context.Context, node string, request []byte) ([]byte, error)
+	CallAt(ctx context.Context, address string, request []byte) ([]byte, error)
+	Quiet(node string) uint64
+	Reachable(node string) bool
+	Refusal(node string) string
+	Expired(node string) bool
+	Join(cluster string)
+}
+
+// Config has the dependencies of [New].
+type Config struct {
+	Self   string
+	Handle func(ctx context.Context, from Sender, request []byte) ([]byte, error) // answers the node's calls to itself
+}
+
+// Client calls other nodes. Any goroutine may use it.
+type Client struct {
+	Network // nil before the node starts, and fixed afterwards
+	cfg     Config
+}
+
+// New returns a client without a network. The network needs the node, so it is created later.
+func New(c Config) *Client { return &Client{cfg: c} }
+
+// Connect sets the network. It must precede all calls to other nodes.
+func (c *Client) Connect(network Network) { c.Network = network }
+
+// Ask sends a document to node and decodes the answer into a, a pointer.
+func (c *Client) Ask(ctx context.Context, node string, kind Kind, q, a any) error {
+	timeout := consensus.CallTimeout
+	if kind == Propose || kind == Transfer || kind == Backup || kind == Reserve || kind == Readmit { // these wait for a quorum
+		timeout = consensus.WriteTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	b, err := c.Call(ctx, node, append([]byte{byte(kind)}, op.EncodeDetail(q)...))
+	if err != nil {
+		return err
+	}
+	return op.DecodeDetail(b, a)
+}
+
+// AskAt is ask for whichever node listens at an address.
+func (c *Client) AskAt(ctx context.Context, address string, kind Kind, q, a any) error {
+	b, err := c.CallAt(ctx, address, append([]byte{byte(kind)}, op.EncodeDetail(q)...))
+	if err != nil {
+		return err
+	}
+	return op.DecodeDetail(b, a)
+}
+
+// AskAny is ask for any node, also this one.
+func (c *Client) AskAny(ctx context.Context, node string, kind Kind, q, a any) error {
+	if node != c.cfg.Self {
+		return c.Ask(ctx, node, kind, q, a)
+	}
+	b, err := c.cfg.Handle(ctx, Sender{Node: node, Member: true}, append([]byte{byte(kind)}, op.EncodeDetail(q)...))
+	if err != nil {
+		return err
+	}
+	return op.DecodeDetail(b, a)
+}
+
+// Change sends a change to node, which refuses it if it does not lead.
+func (c *Client) Change(ctx context.Context, node string, kind Kind, q any) (p meta.Result) {
+	if err := c.Ask(ctx, node, kind, q, &p); err != nil {
+		return unanswered(node, err)
+	}
+	return p
+}
+
+// Sender is the node that has sent a call. The handshake has verified it.
+type Sender struct {
+	Node, Incarnation string
+	Member            bool // of this node's cluster
+}
+
+// Answer decodes the document of a call, passes it to handle, and encodes the result.
+func Answer[Q, A any](body []byte, handle func(Q) A) ([]byte, error) {
+	var q Q
+	if err := op.DecodeDetail(body, &q); err != nil {
+		return nil, fmt.Errorf("malformed call: %w", err)
+	}
+	return op.EncodeDetail(handle(q)), nil
+}

@@ -1,0 +1,87 @@
+package reads
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/reuse"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/consensus"
+)
+
+// A quiet transaction over several groups is acknowledged before its participants have finished. This file lets Finish share an entry with
+// later writes, and lets reads wait for it. See docs/decisions/0011-cross-group-transactions.md.
+
+const (
+	// localTimeout is how long a read at level Local waits for Finish. It must answer during an outage, too.
+	localTimeout = 250 * time.Millisecond
+	// maxLockedReads is how many reads of a group may wait for transactions at the same time.
+	maxLockedReads = 4096
+)
+
+// readFinished answers o from the present state, once no awaited transaction writes what it reads. The values of the answer are in
+// memory that is reused, since reply keeps nothing.
+func (r *Replica) readFinished(o op.Read, awaited raftfsm.Awaited, reply op.Replier) {
+	released := r.tryRead(o, awaited, reply)
+	switch {
+	case released == nil:
+		return
+	case awaited == raftfsm.MaybeAcknowledged && !r.group.Raft.Leads():
+		reply.Reply(op.Fail(r.behindError("has not finished a transaction")))
+		return
+	}
+	started := r.waiting.Start(func() { r.awaitRead(o, awaited, released, reply) })
+	if !started {
+		r.stopWaiting(o, awaited, reply, op.Unavailable("%d reads of group %d wait for transactions, the limit, or the replica is stopping", maxLockedReads, r.group.ID))
+	}
+}
+
+// tryRead answers o and returns nil, or returns the channel to wait on.
+func (r *Replica) tryRead(o op.Read, awaited raftfsm.Awaited, reply op.Replier) (released <-chan struct{}) {
+	lent := r.values.Get().(*[]byte)
+	res, memory, released := r.group.FSM.ReadFinished(*lent, o, awaited, r.clockFor(o), r.hint)
+	if released == nil {
+		reply.Reply(res)
+	}
+	memory = reuse.Empty(memory)
+	if cap(memory) <= keptMemory {
+		*lent = memory
+	}
+	r.values.Put(lent)
+	return released
+}
+
+// awaitRead reads again whenever a transaction has released its keys.
+func (r *Replica) awaitRead(o op.Read, awaited raftfsm.Awaited, released <-chan struct{}, reply op.Replier) {
+	patience := consensus.ReadTimeout
+	if awaited == raftfsm.AcknowledgedHere {
+		patience = localTimeout
+	} else {
+		r.resolve() // the coordinator may have died
+	}
+	ctx, cancel := context.WithTimeout(r.group.Context, patience)
+	defer cancel()
+	defer r.group.Batcher.Urge()()
+	for released != nil {
+		select {
+		case <-released:
+			released = r.tryRead(o, awaited, reply)
+		case <-ctx.Done():
+			r.stopWaiting(o, awaited, reply, op.Unavailable("a transaction that writes what is read is not finished yet"))
+			return
+		}
+	}
+}
+
+// stopWaiting fails a read, unless its level allows the old state.
+func (r *Replica) stopWaiting(o op.Read, awaited raftfsm.Awaited, reply op.Replier, why *op.Error) {
+	res := op.Fail(why)
+	if awaited == raftfsm.AcknowledgedHere {
+		res, _ = r.group.FSM.ReadInto(nil, o, r.clockFor(o), r.hint)
+	}
+	reply.Reply(res)
+}
+
+// keptMemory is how many bytes of memory are kept from one answer for the next.
+const keptMemory = 64 << 10

@@ -1,0 +1,75 @@
+package routing
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/roster"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/group"
+	"github.com/ringraft/ringraft/shard/internal/health"
+)
+
+// This file says where a group's requests go. A replica on this node knows its leader, and the roster knows all others.
+// See docs/decisions/0090-order-of-pipelines.md.
+
+// Config has the dependencies of [NewLeaders].
+type Config struct {
+	Self       string
+	Group      func(id uint64) *group.Group // this node's replica, or nil
+	Roster     *roster.Roster
+	Majorities *health.MajorityWatch
+	Reachable  func(node string) bool
+}
+
+// Leaders finds the leaders of data groups, without a call.
+type Leaders struct {
+	Config
+}
+
+// NewLeaders returns the leaders as this node knows them.
+func NewLeaders(c Config) *Leaders {
+	return &Leaders{Config: c}
+}
+
+// Of returns the node that leads a group, or "". The context ends when that changes.
+func (l *Leaders) Of(group uint64) (node string, reign context.Context) {
+	g := l.Group(group)
+	if g == nil {
+		return l.Roster.Leader(group)
+	}
+	reign = g.Raft.LeaderContext() // before the leader: it may change meanwhile
+	return g.ServingLeader(), reign
+}
+
+// OtherVoters returns the nodes that can say who leads a group. The roster learns of a leader of release 1.2 only by polling.
+func (l *Leaders) OtherVoters(m *placement.Map, group uint64) []string {
+	placed, _ := m.Group(group)
+	return slices.DeleteFunc(placed.Warm(), func(node string) bool { return node == l.Self || !l.Reachable(node) })
+}
+
+// Redirect returns the error for a group without a replica here. It names the leader, if that is known.
+func (l *Leaders) Redirect(m *placement.Map, group uint64) *op.Error {
+	if err := l.Majorities.Refusal(group); err != nil {
+		return err
+	}
+	err := &op.Error{Kind: op.KindWrongNode, Epoch: m.Epoch, Message: "this node does not serve the key's group"}
+	leader := l.Roster.View().Leader(group)
+	if leader != "" && leader != l.Self {
+		err.Node = leader
+	} else if voters := l.OtherVoters(m, group); len(voters) > 0 {
+		err.Node = voters[0]
+	}
+	return err
+}
+
+// WhileLeader returns a context that also ends with a reign.
+func WhileLeader(ctx, reign context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(reign, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+	}
+}

@@ -1,0 +1,321 @@
+package split
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/copies"
+	"github.com/ringraft/ringraft/shard/internal/group"
+	"github.com/ringraft/ringraft/shard/internal/meta"
+	"github.com/ringraft/ringraft/shard/internal/metagroup"
+	"github.com/ringraft/ringraft/shard/internal/peercall"
+	"github.com/ringraft/ringraft/shard/internal/timing"
+)
+
+// A split makes a new group, the child, from some slots of another one, the parent. The parent's leader does it:
+//
+//  1. Each replica of the child begins with the same copy of the parent's state, see child.go. On a full node it stays on the disk,
+//     see dormant.go.
+//  2. The leader sends the child the entries that the parent applies meanwhile. So the child has all that the parent has.
+//  3. An entry takes the slots away from the parent. The child gets it, too. From then on, it has just these slots.
+//  4. The meta group gives the slots to the child, or gives up the split. Only then does anybody serve them again.
+//
+// No list of steps is stored. All that counts is in the cluster map and in the states of both groups, so another leader can
+// go on. See docs/decisions/0048-splits.md.
+
+const (
+	// maxEntryBytes is how many bytes of entries the child gets in one entry.
+	maxEntryBytes = 1 << 20
+	// maxLag is how many entries the child may lack when the slots leave the parent.
+	maxLag = 64
+	// splitHold keeps new transactions over several groups out, so that no keys are locked, in ms.
+	splitHold = 200
+	// splitTries is how often to look whether keys are locked.
+	splitTries = 20
+	// handoverTimeout is how long the slots may belong to nobody before the parent gets them back.
+	handoverTimeout = 2 * time.Second
+)
+
+// parentCopy is the copy of the state here that a child begins with.
+type parentCopy struct {
+	change uint64 // that makes the child
+	id     uint64 // see ChildStatus.Copy
+	index  uint64 // the last one that it shows
+	sent   int64  // bytes, to all replicas of the child
+	led    bool   // the child was asked to let its preferred leader lead
+	SeedRequest
+}
+
+// errRestartSplit gives up a split that cannot go on. The next plan begins another one.
+var errRestartSplit = errors.New("the split must begin again")
+
+// Parent carries out a split at the parent's leader. One goroutine uses it at a time.
+type Parent struct {
+	id           uint64 // of the group
+	self         string
+	log          *slog.Logger
+	fsm          *raftfsm.FSM
+	replica      *consensus.Replica
+	current      func() *placement.Map
+	ask          func(ctx context.Context, node string, kind peercall.Kind, q, a any) error
+	copyTo       func(name string, state consensus.Captured) error
+	end          func(context.Context, meta.ChangeEnd) error
+	confirms     func(context.Context, placement.Group) bool
+	proposeAlone func(context.Context, op.Write) op.Result
+
+	progress progress
+	copied   parentCopy
+}
+
+// progress is the last time at which the split with the id change has made progress.
+type progress struct {
+	change uint64
+	since  time.Time
+}
+
+// NewParent returns the splitter of a replica that has started.
+func NewParent(g *group.Group, store *copies.Store) *Parent {
+	return &Parent{
+		id: g.ID, self: g.Self, log: g.Log, fsm: g.FSM, replica: g.Raft, current: g.Map, ask: g.Peers.AskAny, copyTo: store.Write,
+		end: g.Meta.EndChange, confirms: g.Meta.ConfirmsGroup, proposeAlone: g.ProposeAlone,
+	}
+}
+
+// Advance goes on with a split, or gives it up if it makes no progress.
+func (sp *Parent) Advance(ctx context.Context, placed placement.Group) {
+	c := placed.Change
+	if sp.progress.change != c.ID {
+		sp.progress = progress{change: c.ID, since: time.Now()}
+	}
+	err := sp.divide(ctx, placed)
+	if err == nil {
+		return
+	}
+	sp.log.Debug("the split has to wait", "err", err)
+	if errors.Is(err, errRestartSplit) || time.Since(sp.progress.since) > timing.ChangeTimeout && sp.fsm.Lineage().Split != c.ID {
+		sp.log.Info("the split was aborted", "child", c.Child.Group, "err", err)
+		if err := sp.end(ctx, meta.ChangeEnd{Group: sp.id, ID: c.ID, Why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
+			sp.log.Debug("the split cannot be aborted now", "err", err)
+		}
+	}
+}
+
+// divide goes on with a split until it has to wait.
+func (sp *Parent) divide(ctx context.Context, placed placement.Group) error {
+	c := placed.Change
+	if sp.fsm.Lineage().Split == c.ID {
+		return sp.handOverSlots(ctx, c, nil, time.Now())
+	}
+	if sp.copied.change != c.ID {
+		sp.copied = parentCopy{change: c.ID}
+	}
+	child := sp.askChild(ctx, c)
+	for _, r := range child {
+		if r.Quarantine != "" {
+			return fmt.Errorf("%w: the new replica on %s is in quarantine: %s", errRestartSplit, r.node, r.Quarantine)
+		}
+	}
+	if child.incomplete() {
+		return sp.seedChild(ctx, c, child)
+	}
+	leader := child.leader()
+	if leader == nil {
+		return errors.New("the new group has no leader yet")
+	}
+	if to := c.Child.Replicas[0].Node; leader.node != to && !sp.copied.led {
+		return sp.changeLeader(ctx, c, leader.node, to)
+	}
+	if err := sp.sendEntries(ctx, c, leader, maxLag); err != nil {
+		return err
+	}
+	group.LogStep(sp.log, "follow", leader.node)
+	if !sp.confirms(ctx, placed) {
+		return metagroup.ErrUnconfirmed
+	}
+	began, err := sp.releaseSlots(ctx, placed, leader)
+	if err != nil {
+		return err
+	}
+	group.LogStep(sp.log, "give away", leader.node)
+	return sp.handOverSlots(ctx, c, leader, began)
+}
+
+// askChild asks the replicas of a new group how far they are.
+func (sp *Parent) askChild(ctx context.Context, c *placement.Change) childStatuses {
+	all := make(childStatuses, len(c.Child.Replicas))
+	for i, r := range c.Child.Replicas {
+		_ = sp.ask(ctx, r.Node, peercall.ParentEntries, &EntriesRequest{Group: c.Child.Group, Generation: c.ID}, &all[i]) // zero if there is no answer
+		all[i].node = r.Node
+	}
+	return all
+}
+
+// changeLeader asks the leader of the child to let the preferred replica lead. Later, the clients of the slots would have to wait for that.
+func (sp *Parent) changeLeader(ctx context.Context, c *placement.Change, from, to string) error {
+	sp.copied.led = true // also if it fails: the group can go on without
+	q := EntriesRequest{Group: c.Child.Group, Generation: c.ID, Leader: to}
+	if err := sp.ask(ctx, from, peercall.ParentEntries, &q, new(ChildStatus)); err != nil {
+		return fmt.Errorf("the new group keeps its leader: %w", err)
+	}
+	group.LogStep(sp.log, "hand over", to)
+	return errors.New("the new group has changed its leader")
+}
+
+// handOverSlots gives the child the last entries, and then the slots. If that takes too long, the parent gets them back. leader leads
+// the child, if that is known. Nobody has served the slots since began.
+func (sp *Parent) handOverSlots(ctx context.Context, c *placement.Change, leader *ChildStatus, began time.Time) error {
+	limited, cancel := context.WithTimeout(ctx, handoverTimeout)
+	defer cancel()
+	done := false
+	for try := 0; !done; try++ {
+		if leader == nil {
+			leader = sp.askChild(limited, c).leader()
+		}
+		if leader != nil {
+			done = sp.sendEntries(limited, c, leader, 0) == nil && leader.Done
+			leader = nil // it may be another one by now
+		}
+		if !done && timing.Retries.Pause(limited, try) != nil {
+			sp.log.Info("the split was aborted: the new group does not answer", "child", c.Child.Group)
+			break
+		}
+	}
+	err := sp.end(ctx, meta.ChangeEnd{Group: sp.id, ID: c.ID, Done: done, At: sp.fsm.Lineage().Since, Why: "the new group does not answer"})
+	if err == nil && done {
+		sp.log.Info("the group was divided", "child", c.Child.Group, "pause", time.Since(began))
+		group.LogStep(sp.log, "publish", c.Child.Replicas[0].Node)
+	}
+	return err
+}
+
+// seedChild gives a copy of the state here to the replicas of the child that have none.
+func (sp *Parent) seedChild(ctx context.Context, c *placement.Change, child childStatuses) error {
+	if slices.ContainsFunc(child, func(h ChildStatus) bool { return h.Copy != 0 && h.Copy != sp.copied.id }) {
+		return errRestartSplit // some replicas have the copy of another leader
+	}
+	if sp.copied.id == 0 {
+		if err := sp.copyForChild(c); err != nil {
+			return err
+		}
+	}
+	sent := int64(0)
+	for _, h := range child {
+		sent += h.Received
+	}
+	if sent > sp.copied.sent {
+		sp.copied.sent, sp.progress.since = sent, time.Now()
+		sp.replica.KeepAfter(sp.copied.index)
+	}
+	for i, r := range c.Child.Replicas {
+		if child[i].Copy != 0 {
+			continue
+		}
+		var h ChildStatus
+		if err := sp.ask(ctx, r.Node, peercall.Seed, &sp.copied.SeedRequest, &h); err != nil {
+			return fmt.Errorf("%s does not take its part of the new group: %w", r.Node, err)
+		}
+	}
+	return errors.New("some replicas of the new group have no state yet")
+}
+
+// copyForChild captures the state here, and writes it to disk. It waits for the end of a restore, because the copy lacks
+// the records that a restore is bringing. No other restore can begin during the split.
+func (sp *Parent) copyForChild(c *placement.Change) error {
+	if sp.current().Restoring != 0 || sp.fsm.Lineage().Coming != 0 {
+		return errors.New("a restore is under way")
+	}
+	id := rand.Uint64() | 1
+	state, index, first, err := sp.fsm.CaptureChild(c.ID, id)
+	if err != nil {
+		return err
+	}
+	s := SeedRequest{Group: c.Child.Group, Generation: c.ID, Replicas: c.Child.Replicas, Index: first, Node: sp.self, Name: copies.SplitName(c.ID, id)}
+	s.Copy = id
+	s.Bytes = sp.fsm.Stats().Bytes
+	sp.replica.KeepAfter(index)
+	if err := sp.copyTo(s.Name, state); err != nil {
+		return err
+	}
+	sp.copied = parentCopy{change: c.ID, id: id, index: index, SeedRequest: s}
+	group.LogStep(sp.log, "copy", c.Child.Replicas[0].Node)
+	return nil
+}
+
+// sendEntries sends the child the entries that it lacks. If most is not 0, it ends when there are at most so many, and no fewer than
+// before.
+func (sp *Parent) sendEntries(ctx context.Context, c *placement.Change, to *ChildStatus, most uint64) error {
+	for lag := uint64(math.MaxUint64); ctx.Err() == nil; {
+		if to.Done {
+			return nil
+		}
+		sp.replica.KeepAfter(to.From)
+		var entry op.EntryBuilder
+		after := to.From
+		err := sp.replica.Entries(after, func(index uint64, command []byte) bool {
+			entry.Add(group.Encode(op.Inherit{After: after, Index: index, Entry: command}))
+			after = index
+			return entry.Size() < maxEntryBytes
+		})
+		if err != nil {
+			return errors.Join(errRestartSplit, err)
+		}
+		if entry.Len() == 0 {
+			return nil
+		}
+		q := EntriesRequest{Group: c.Child.Group, Generation: c.ID, Entry: entry.Build(0, nil)}
+		var next ChildStatus
+		if err := sp.ask(ctx, to.node, peercall.ParentEntries, &q, &next); err != nil {
+			return err
+		}
+		if next.From == to.From && !next.Done {
+			return errors.New("the new group takes no entries now")
+		}
+		next.node = to.node
+		*to = next
+		before := lag
+		if lag = sp.replica.Applied() - to.From; lag <= most && lag >= before && !to.Done {
+			return nil
+		}
+	}
+	return ctx.Err()
+}
+
+// releaseSlots takes the slots away from this group. It returns when that began.
+func (sp *Parent) releaseSlots(ctx context.Context, placed placement.Group, to *ChildStatus) (began time.Time, err error) {
+	c := placed.Change.Child
+	split := op.Split{Change: placed.Change.ID, Child: c.Group}
+	for _, run := range c.Slots {
+		split.Slots = append(split.Slots, op.SlotRun(run))
+	}
+	hold := op.Hold{OnSlot: sp.current().Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
+	for range splitTries {
+		if res := sp.proposeAlone(ctx, hold); res.Err != nil {
+			return began, res.Err
+		}
+		if err := sp.sendEntries(ctx, placed.Change, to, maxLag); err != nil {
+			return began, err
+		}
+		began = time.Now()
+		res := sp.proposeAlone(ctx, split)
+		if res.Err != nil {
+			return began, res.Err
+		}
+		if !res.Unmet {
+			return began, nil
+		}
+		tasks.Pause(ctx, timing.PollPause)
+	}
+	return began, errors.New("transactions over several groups do not end")
+}
