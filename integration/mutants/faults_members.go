@@ -30,7 +30,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "dropforeign", what: "A node that has joined follows maps from before, which may name its predecessor.",
-		edits: []edit{{"if m.Epoch < rs.Store.Identity().Joined {", "if false {"}},
+		edits: []edit{{"if m.Epoch < mg.Store.Identity().Joined {", "if false {"}},
 		nets:  []net{{"TestWhoeverHasJoinedIgnoresOlderMaps"}},
 	},
 	{

@@ -21,7 +21,7 @@ var startFaults = []fault{
 	},
 	{
 		name: "lostfolder", what: "A first replica without a folder starts empty.",
-		edits: []edit{{"return rs.Store.MarkBorn(group, generation)", "return nil"}},
+		edits: []edit{{"return mg.Store.MarkBorn(group, generation)", "return nil"}},
 		nets:  []net{{"TestSimNodeThatLostFilesMakesNoMajority"}},
 	},
 	{

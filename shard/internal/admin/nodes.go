@@ -16,7 +16,8 @@ func (a *Server) setNode(ctx context.Context, o op.SetNode) op.Result {
 	}
 	if o.State == "leaving" {
 		report := health.NewReport(a.Statuses(ctx, meta.NodeIDs(*a.Map())))
-		report.Silent, report.Unfit = nil, nil // a node that is away for a moment can take replicas later
+		report.Silent = nil // a node that is away for a moment can take replicas later
+		report.Unfit = nil
 		if _, err := a.Map().Vacate(o.Node, placement.Leaving, report); err != nil {
 			return op.Fail(op.Invalid("node", "%s cannot leave: %s; add a node first, or lower the setting replicas", o.Node, meta.Refusal(err).Message))
 		}
@@ -37,7 +38,8 @@ func (a *Server) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 	if !known {
 		return op.Fail(op.Invalid("group", "%d does not exist", o.Group))
 	}
-	left, from := 0, false
+	left := 0
+	from := false
 	answers := a.Statuses(ctx, meta.NodeIDs(*a.Map()))
 	for _, s := range answers {
 		switch health.ReplicaIn(s, o.Group).Role {
@@ -78,7 +80,8 @@ func (a *Server) upgrade(ctx context.Context) op.Result {
 		level := max(s.Features, op.FirstFeatures)
 		newest = max(newest, level)
 		if last == "" || level < common {
-			common, last = level, s.Node
+			common = level
+			last = s.Node
 		}
 	}
 	switch {

@@ -238,8 +238,11 @@ func (a *Server) logChange(req op.Request, err *op.Error) {
 	if op.Has(req.Op, op.ReadOnly) {
 		return
 	}
-	if last, now := a.lastRefusal.Load(), time.Now().UnixNano(); err != nil && (now-last < int64(refusalPause) || !a.lastRefusal.CompareAndSwap(last, now)) {
-		return
+	if err != nil {
+		due := a.claimRefusalLine()
+		if !due {
+			return
+		}
 	}
 	if o, ok := req.Op.(op.SetConfig); ok && strings.HasPrefix(strings.ToLower(o.Name), placement.ArchiveSetting) && err != nil {
 		req.Op = op.SetConfig{Name: o.Name} // it could be a private key, or a URL with a password
@@ -253,4 +256,14 @@ func (a *Server) logChange(req op.Request, err *op.Error) {
 	default:
 		a.Log.Info("the cluster was changed", "user", req.By, "operation", req.Op.Code(), "change", change)
 	}
+}
+
+// claimRefusalLine reports whether the caller may log a refused change now.
+func (a *Server) claimRefusalLine() bool {
+	last := a.lastRefusal.Load()
+	now := time.Now().UnixNano()
+	if now-last < int64(refusalPause) {
+		return false
+	}
+	return a.lastRefusal.CompareAndSwap(last, now)
 }

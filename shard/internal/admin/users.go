@@ -23,7 +23,8 @@ func (a *Server) accept(ctx context.Context, o op.Accept) op.Result {
 	res := a.Do(ctx, op.Get{Key: invitation(o.ID)}, nil)
 	if res.Err == nil && res.Found {
 		removed := a.Do(ctx, op.Delete{Key: invitation(o.ID)}, nil)
-		res.Err, res.Found = removed.Err, removed.Found
+		res.Err = removed.Err
+		res.Found = removed.Found
 	}
 	switch {
 	case res.Err != nil:

@@ -54,7 +54,8 @@ func (l archiveLog) DigestAt(index uint64) uint64 {
 }
 
 func (l archiveLog) Sole() bool {
-	split, m := l.g.FSM.Lineage().Split, l.g.Map()
+	split := l.g.FSM.Lineage().Split
+	m := l.g.Map()
 	if len(m.Groups) != 1 || m.Epoch < split || l.g.Raft.Cold() {
 		return false
 	}

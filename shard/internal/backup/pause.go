@@ -38,11 +38,13 @@ var errPauseOver = fmt.Errorf("writes cannot wait for more than %v", pauseLimit)
 
 // pauseWrites makes new writes wait, for pauseLimit at most. It returns when the earlier ones are applied.
 func (s *Source) pauseWrites(ctx context.Context, backup string) error {
-	p, end := &pause{backup: backup, term: s.group.Raft.Term()}, time.Now().Add(pauseLimit)
+	p := &pause{backup: backup, term: s.group.Raft.Term()}
+	end := time.Now().Add(pauseLimit)
 	if !s.group.Raft.Leads() {
 		return consensus.ErrNotLeader
 	}
-	if !s.holding.TryLock() {
+	locked := s.holding.TryLock()
+	if !locked {
 		return errors.New("another backup is beginning, or the group gets another leader")
 	}
 	ctx, cancel := context.WithDeadline(ctx, end)

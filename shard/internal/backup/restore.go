@@ -68,7 +68,8 @@ func (r *Restorer) Restore(ctx context.Context, o op.Restore) op.Result {
 	if m.Epoch < o.ID {
 		return op.Fail(op.Unavailable("this node does not know of the restore yet"))
 	}
-	step, res := &meta.RestoreStep{End: o.ID}, op.Result{}
+	step := &meta.RestoreStep{End: o.ID}
+	res := op.Result{}
 	if o.Done && m.Restoring == o.ID {
 		r.Archiving.pointBefore(ctx, op.PointRestore)
 		ctx, cancel := context.WithTimeout(ctx, holdTime*time.Millisecond)
@@ -127,7 +128,8 @@ func (r *Restorer) holdAll(ctx context.Context, m placement.Map, hold op.Hold) (
 		if res.Unmet {
 			return false, false, op.Unavailable("another restore is ending; try again")
 		}
-		open, lasted = open || res.Number > 0, lasted && res.Found
+		open = open || res.Number > 0
+		lasted = lasted && res.Found
 	}
 	return open, lasted, nil
 }
@@ -183,7 +185,8 @@ func NewRestoreWatch(g *group.Group, log *slog.Logger) *RestoreWatch {
 // Follow lets a group that this node leads do what the cluster map says of the restore.
 func (w *RestoreWatch) Follow() {
 	g := w.group
-	line, m := g.FSM.Lineage(), *g.Map()
+	line := g.FSM.Lineage()
+	m := *g.Map()
 	if line.Coming == 0 && m.Restoring == 0 || m.Epoch < line.Coming {
 		return
 	}

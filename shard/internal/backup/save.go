@@ -93,12 +93,12 @@ func New(c Config) *Coordinator {
 }
 
 // Save makes a backup of the groups in m, and says where its parts are.
-func (bk *Coordinator) Save(ctx context.Context, m placement.Map) op.Result {
-	groups := bk.groupsOf(m)
-	if err := bk.stepAll(ctx, groups, backupProbe); err != nil {
+func (co *Coordinator) Save(ctx context.Context, m placement.Map) op.Result {
+	groups := co.groupsOf(m)
+	if err := co.stepAll(ctx, groups, backupProbe); err != nil {
 		return op.Fail(err)
 	}
-	instant, err := bk.atOneInstant(ctx, m, groups, backupCapture)
+	instant, err := co.atOneInstant(ctx, m, groups, backupCapture)
 	if err != nil {
 		return op.Fail(err)
 	}
@@ -113,11 +113,11 @@ func (bk *Coordinator) Save(ctx context.Context, m placement.Map) op.Result {
 }
 
 // marks returns the state of the groups in m at one instant.
-func (bk *Coordinator) marks(ctx context.Context, m placement.Map) ([]source.Mark, error) {
-	groups := bk.groupsOf(m)
-	err := bk.stepAll(ctx, groups, pointProbe)
+func (co *Coordinator) marks(ctx context.Context, m placement.Map) ([]source.Mark, error) {
+	groups := co.groupsOf(m)
+	err := co.stepAll(ctx, groups, pointProbe)
 	if err == nil && len(groups) > 1 {
-		_, err = bk.atOneInstant(ctx, m, groups, pointMark)
+		_, err = co.atOneInstant(ctx, m, groups, pointMark)
 	}
 	if err != nil {
 		return nil, err
@@ -129,15 +129,15 @@ func (bk *Coordinator) marks(ctx context.Context, m placement.Map) ([]source.Mar
 	return marks, nil
 }
 
-func (bk *Coordinator) groupsOf(m placement.Map) []*groupBackup {
-	id := fmt.Sprintf("%d-%08x", bk.Clock(), rand.Uint32())
+func (co *Coordinator) groupsOf(m placement.Map) []*groupBackup {
+	id := fmt.Sprintf("%d-%08x", co.Clock(), rand.Uint32())
 	groups := make([]*groupBackup, len(m.Groups))
 	for i, g := range m.Groups {
 		b := &groupBackup{Call: Call{Group: g.ID, Name: copies.BackupName(id, g.ID), Epoch: m.Epoch}, nodes: meta.NodesOf(g)}
 		if g.Dividing() {
 			b.Epoch = g.Change.ID - 1 // m still expects all slots in this group
 		}
-		if leader := bk.Leader(g.ID); leader != "" {
+		if leader := co.Leader(g.ID); leader != "" {
 			b.nodes = slices.Insert(slices.DeleteFunc(b.nodes, func(node string) bool { return node == leader }), 0, leader)
 		}
 		groups[i] = b
@@ -146,10 +146,10 @@ func (bk *Coordinator) groupsOf(m placement.Map) []*groupBackup {
 }
 
 // atOneInstant pauses all groups, and takes the last step. It returns the time of the pause.
-func (bk *Coordinator) atOneInstant(ctx context.Context, m placement.Map, groups []*groupBackup, last step) (int64, *op.Error) {
+func (co *Coordinator) atOneInstant(ctx context.Context, m placement.Map, groups []*groupBackup, last step) (int64, *op.Error) {
 	began := time.Now()
-	err := bk.stepAll(ctx, groups, backupPause)
-	instant := bk.Clock()
+	err := co.stepAll(ctx, groups, backupPause)
+	instant := co.Clock()
 	committed := map[uint64][]op.Finish{}
 	for _, b := range groups {
 		for _, part := range b.parts {
@@ -161,27 +161,27 @@ func (bk *Coordinator) atOneInstant(ctx context.Context, m placement.Map, groups
 		b.Committed = committed[b.Group]
 	}
 	if err == nil {
-		err = bk.stepAll(ctx, groups, last)
+		err = co.stepAll(ctx, groups, last)
 	}
 	if err != nil {
 		paused := min(time.Since(began), pauseLimit)
-		_ = bk.stepAll(bk.Context, groups, backupDiscard) // otherwise pauses and copies end by themselves
+		_ = co.stepAll(co.Context, groups, backupDiscard) // otherwise pauses and copies end by themselves
 		tasks.Pause(ctx, paused)                          // so writes get half of the time if the client keeps trying
 	}
 	return instant, err
 }
 
 // stepAll takes a step in all groups at once, and returns the first error.
-func (bk *Coordinator) stepAll(ctx context.Context, groups []*groupBackup, step step) *op.Error {
-	patience := pauseLimit
+func (co *Coordinator) stepAll(ctx context.Context, groups []*groupBackup, step step) *op.Error {
+	timeout := pauseLimit
 	if step != backupPause && step != backupDiscard { // the others also ask a majority, while writes go on
-		patience += consensus.ReadTimeout
+		timeout += consensus.ReadTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	failures := make([]*op.Error, len(groups))
 	tasks.InParallel(groups, func(i int, b *groupBackup) {
-		if err := bk.step(ctx, b, step); err != nil {
+		if err := co.step(ctx, b, step); err != nil {
 			failures[i] = op.Unavailable("group %d cannot be copied now: %v", b.Group, err)
 		}
 	})
@@ -189,15 +189,15 @@ func (bk *Coordinator) stepAll(ctx context.Context, groups []*groupBackup, step 
 }
 
 // step takes a step in one group. The first one finds its leader.
-func (bk *Coordinator) step(ctx context.Context, b *groupBackup, step step) error {
+func (co *Coordinator) step(ctx context.Context, b *groupBackup, step step) error {
 	b.Step = step
-	why := bk.Health.Trouble(b.Group)
+	why := co.Health.Trouble(b.Group)
 	for _, node := range b.nodes {
-		if b.leader == "" && node != bk.Self && len(b.nodes) > 1 && bk.Health.IsSilent(node) {
+		if b.leader == "" && node != co.Self && len(b.nodes) > 1 && co.Health.IsSilent(node) {
 			continue
 		}
 		var a Answer
-		switch err := bk.Peers.AskAny(ctx, node, peercall.Backup, b.Call, &a); {
+		switch err := co.Peers.AskAny(ctx, node, peercall.Backup, b.Call, &a); {
 		case peercall.IsUnknownKind(err):
 			why = node + " runs an older version, which cannot copy it at one instant; update that node"
 		case err != nil:
@@ -206,7 +206,9 @@ func (bk *Coordinator) step(ctx context.Context, b *groupBackup, step step) erro
 		case a.Err != "":
 			return fmt.Errorf("%s: %s", node, a.Err)
 		default:
-			b.leader, b.nodes, b.parts = node, []string{node}, a.Committed
+			b.leader = node
+			b.nodes = []string{node}
+			b.parts = a.Committed
 			b.mark = a.Mark
 			return nil
 		}

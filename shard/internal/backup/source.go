@@ -29,20 +29,21 @@ func NewSource(g *group.Group, store *copies.Store) *Source {
 }
 
 // HandleStep does what another node asks for its backup.
-func (bk *Coordinator) HandleStep(ctx context.Context, c Call) (a Answer) {
+func (co *Coordinator) HandleStep(ctx context.Context, c Call) (a Answer) {
 	var err error
-	switch s := bk.Source(c.Group); {
+	switch s := co.Source(c.Group); {
 	case c.Step == backupDiscard:
 		if s != nil {
 			s.resume(s.pauseOf(c.Name))
 		}
-		err = bk.Copies.Discard(c.Name)
+		err = co.Copies.Discard(c.Name)
 	case s == nil || !s.group.Raft.Leads():
 		a.Follows = true
 	case c.Step == backupProbe:
 		err = s.probeBackup(ctx, c)
 	case c.Step == backupPause:
-		if err = s.pauseWrites(ctx, c.Name); err == nil {
+		err = s.pauseWrites(ctx, c.Name)
+		if err == nil {
 			a.Committed = s.group.FSM.Committed()
 		}
 	case c.Step == backupCapture:

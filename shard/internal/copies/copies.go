@@ -63,22 +63,22 @@ func New(c Config) *Store {
 }
 
 // Write writes a state to disk in the background.
-func (cs *Store) Write(name string, state consensus.Captured) error {
-	file, err := cs.Files.CreateCopy(name)
+func (s *Store) Write(name string, state consensus.Captured) error {
+	file, err := s.Files.CreateCopy(name)
 	if err != nil {
 		state.Release()
 		return err
 	}
-	ctx, cancel := context.WithCancel(cs.Context)
-	cs.writing.Store(name, cancel)
-	started := cs.Background.Start(func() {
+	ctx, cancel := context.WithCancel(s.Context)
+	s.writing.Store(name, cancel)
+	started := s.Background.Start(func() {
 		defer cancel()
-		defer cs.writing.Delete(name)
+		defer s.writing.Delete(name)
 		defer state.Release()
-		if err := cs.Host.Copy(ctx, state, sink{file, ctx.Err, func() bool { return cs.writesEarlierPart(name) }}); err != nil && ctx.Err() == nil {
-			cs.Log.Error("a copy of a group cannot be written; check the disk", "copy", name, "err", err)
+		if err := s.Host.Copy(ctx, state, sink{file, ctx.Err, func() bool { return s.writesEarlierPart(name) }}); err != nil && ctx.Err() == nil {
+			s.Log.Error("a copy of a group cannot be written; check the disk", "copy", name, "err", err)
 		}
-		cs.DropFinished(*cs.Map()) // the split may be over
+		s.DropFinished(*s.Map()) // the split may be over
 	})
 	if !started {
 		state.Release()
@@ -89,9 +89,9 @@ func (cs *Store) Write(name string, state consensus.Captured) error {
 
 // writesEarlierPart reports whether a copy of the same backup is being written that its reader needs before this one. If all were written
 // at once, the reader would follow the first one slowly, and then read the others at full speed, which delays writes.
-func (cs *Store) writesEarlierPart(name string) bool {
+func (s *Store) writesEarlierPart(name string) bool {
 	backup, group, ok := parseBackupName(name)
-	for other := range cs.writing.Range {
+	for other := range s.writing.Range {
 		otherBackup, otherGroup, _ := parseBackupName(other.(string))
 		if ok && otherBackup == backup && otherGroup < group {
 			return true
@@ -101,11 +101,11 @@ func (cs *Store) writesEarlierPart(name string) bool {
 }
 
 // Discard deletes a copy, also one that is being written.
-func (cs *Store) Discard(name string) error {
-	if cancel, writing := cs.writing.Load(name); writing {
+func (s *Store) Discard(name string) error {
+	if cancel, writing := s.writing.Load(name); writing {
 		cancel.(context.CancelFunc)()
 	}
-	return cs.Files.DropCopy(name)
+	return s.Files.DropCopy(name)
 }
 
 // sink is a copy as the target of a snapshot.
@@ -134,29 +134,30 @@ type Part struct {
 }
 
 // Fetch reads a part of a copy on any node.
-func (cs *Store) Fetch(ctx context.Context, o op.ReadSaved) (part Part, err error) {
-	if o.Node == cs.Self {
-		return cs.Read(ctx, o), nil
+func (s *Store) Fetch(ctx context.Context, o op.ReadSaved) (part Part, err error) {
+	if o.Node == s.Self {
+		return s.Read(ctx, o), nil
 	}
 	part.Bytes = make([]byte, 0, partSize) // without room for all, the decoder copies the part many times
-	err = cs.Peers.Ask(ctx, o.Node, peercall.ReadCopy, o, &part)
+	err = s.Peers.Ask(ctx, o.Node, peercall.ReadCopy, o, &part)
 	return part, err
 }
 
 // Read reads a part of a copy that is here. While the copy is being written, it waits a little for a whole part. So few parts are
 // asked for.
-func (cs *Store) Read(ctx context.Context, o op.ReadSaved) Part {
+func (s *Store) Read(ctx context.Context, o op.ReadSaved) Part {
 	ctx, cancel := context.WithTimeout(ctx, consensus.CallTimeout/2)
 	defer cancel()
 	for part := make([]byte, 0, partSize); ; {
-		more, last, err := cs.Files.ReadCopy(o.Name, part[len(part):partSize], o.Offset+int64(len(part)))
+		more, last, err := s.Files.ReadCopy(o.Name, part[len(part):partSize], o.Offset+int64(len(part)))
 		if errors.Is(err, fs.ErrNotExist) {
 			return Part{Err: "the node has it no longer"}
 		}
 		if err != nil {
 			return Part{Err: err.Error()}
 		}
-		if part = part[:len(part)+more]; last || len(part) == partSize {
+		part = part[:len(part)+more]
+		if last || len(part) == partSize {
 			return Part{Bytes: part, Last: last}
 		}
 		if !tasks.Pause(ctx, PollPause) {
@@ -182,19 +183,19 @@ func SplitName(change, id uint64) string { return fmt.Sprintf(splitPrefix+"-%016
 func BackupName(backup string, group uint64) string { return fmt.Sprintf("%s-%d", backup, group) }
 
 // DropFinished deletes the copies for splits that are over.
-func (cs *Store) DropFinished(m placement.Map) {
+func (s *Store) DropFinished(m placement.Map) {
 	open := func(change uint64) bool {
 		return change > m.Epoch || slices.ContainsFunc(m.Groups, func(g placement.Group) bool { return g.Change != nil && g.Change.ID == change })
 	}
-	names, err := cs.Files.Copies()
+	names, err := s.Files.Copies()
 	for _, name := range names {
 		var change uint64
 		if _, other := fmt.Sscanf(name, splitPrefix, &change); other == nil && !open(change) {
-			err = errors.Join(err, cs.Files.DropCopy(name))
+			err = errors.Join(err, s.Files.DropCopy(name))
 		}
 	}
 	if err != nil {
-		cs.Log.Warn("copies of split groups cannot be deleted; check the disk", "err", err)
+		s.Log.Warn("copies of split groups cannot be deleted; check the disk", "err", err)
 	}
 }
 

@@ -27,7 +27,7 @@ type clockWatch struct {
 	raising    atomic.Bool // the meta group is being asked for a higher log offset
 }
 
-// adjustClock runs at each beat of the leader.
+// adjustClock runs at each tick of the leader.
 func (w *clockWatch) adjustClock() {
 	m := w.group.Map()
 	if !compat.At(m.FeatureLevel).ClusterTime || w.proposing.Load() {

@@ -89,11 +89,12 @@ func (h *Handover) To(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
 	defer cancel()
 	defer h.Group.Batcher.Release()
-	slow, patience := h.Slow(), consensus.WriteTimeout
+	slow := h.Slow()
+	timeout := consensus.WriteTimeout
 	if slow {
-		patience = slowTimeout
+		timeout = slowTimeout
 	}
-	finishing, done := context.WithTimeout(ctx, patience)
+	finishing, done := context.WithTimeout(ctx, timeout)
 	defer done()
 	if err := h.Group.Batcher.Hold(finishing); err != nil && !slow {
 		return fmt.Errorf("waiting for unfinished writes: %w", err)

@@ -48,7 +48,11 @@ const sweepLimit = 512
 // sweep proposes to remove expired records. Only the leader does this, so all replicas remove the
 // same ones. If more have expired, it continues by itself.
 func (d *Leader) sweep() {
-	if !d.group.Raft.Leads() || !d.group.FSM.SweepDue(d.group.Now()) || !d.sweeping.CompareAndSwap(false, true) {
+	if !d.group.Raft.Leads() || !d.group.FSM.SweepDue(d.group.Now()) {
+		return
+	}
+	wasIdle := d.sweeping.CompareAndSwap(false, true)
+	if !wasIdle {
 		return
 	}
 	sweep := op.Sweep{Limit: sweepLimit}
@@ -67,7 +71,11 @@ const maxRequeued = 512
 // the leader does this.
 func (d *Leader) requeue() {
 	back := d.group.FSM.Undelivered(d.group.Now(), maxRequeued, d.isUnreachable)
-	if len(back) == 0 || !d.requeuing.CompareAndSwap(false, true) {
+	if len(back) == 0 {
+		return
+	}
+	wasIdle := d.requeuing.CompareAndSwap(false, true)
+	if !wasIdle {
 		return
 	}
 	for i, o := range back {

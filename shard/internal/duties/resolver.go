@@ -65,14 +65,16 @@ func (r *resolver) resolveOne(ctx context.Context, u raftfsm.Unresolved) {
 		}
 		return
 	}
-	slots, commit := u.Participants, true
+	slots := u.Participants
+	commit := true
 	if u.Part {
 		res := r.do(ctx, op.Decide{Attempt: u.Attempt}, nil)
 		if res.Err != nil {
 			r.group.Log.Debug("a transaction's outcome is not known yet", "home", u.Attempt.Home, "err", res.Err)
 			return
 		}
-		slots, commit = []uint16{u.Slot}, res.Number == int64(op.Committed)
+		slots = []uint16{u.Slot}
+		commit = res.Number == int64(op.Committed)
 	}
 	for _, slot := range slots {
 		if res := r.do(ctx, op.Finish{Attempt: u.Attempt, OnSlot: slot, Commit: commit}, nil); res.Err != nil {

@@ -58,7 +58,11 @@ func stretched(limit, bytes int64) int64 {
 // records of the other half are gone, or the group would evict its own.
 func (d *Leader) Configure() {
 	want, differ := newSettings(d.group)
-	if !differ || d.group.FSM.Shedding() || !d.configuring.CompareAndSwap(false, true) {
+	if !differ || d.group.FSM.Shedding() {
+		return
+	}
+	wasIdle := d.configuring.CompareAndSwap(false, true)
+	if !wasIdle {
 		return
 	}
 	configure := op.Configure{Settings: want}

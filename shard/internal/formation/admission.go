@@ -114,7 +114,8 @@ func NewAdmission(c AdmissionConfig) *Admission {
 
 // Admit answers a node that wants to join.
 func (ad *Admission) Admit(ctx context.Context, from peercall.Sender, a JoinRequest) JoinResponse {
-	id, m := ad.Store.Identity(), *ad.Map()
+	id := ad.Store.Identity()
+	m := *ad.Map()
 	old, listed := m.Node(from.Node)
 	switch {
 	case id.Cluster == "" || m.Epoch == 0 || ad.Meta() == nil:

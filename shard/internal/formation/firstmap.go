@@ -65,7 +65,8 @@ func (p *firstPlanner) firstMap(ctx context.Context) (placement.Map, error) {
 	first.Users = p.spec.Users
 	first.Archive.AwaitsRestore = p.membership.wantsRestore() && compat.At(first.FeatureLevel).Transfers
 	if compat.At(first.FeatureLevel).MemoryRules && (p.spec.Room > 0 || p.spec.MaxMemory > 0) {
-		first.Settings.Automatic, first.Settings.MaxMemory = true, p.spec.MaxMemory
+		first.Settings.Automatic = true
+		first.Settings.MaxMemory = p.spec.MaxMemory
 		for i := range first.Nodes {
 			if !first.Nodes[i].Witness {
 				first.Nodes[i].Room = p.spec.Room // until each node tells its own

@@ -47,7 +47,8 @@ func (ad *Admission) leaderless() string {
 // ReplaceMember runs at the leader. The entry that declares a node lost names no incarnation. So replacements run one at a time, and each
 // begins with an empty entry, after which the map shows all earlier ones.
 func (ad *Admission) ReplaceMember(ctx context.Context, applicant placement.Node) meta.Result {
-	if !ad.replacing.CompareAndSwap(false, true) {
+	wasIdle := ad.replacing.CompareAndSwap(false, true)
+	if !wasIdle {
 		return meta.Failed(op.Unavailable("another node is rejoining"))
 	}
 	defer ad.replacing.Store(false)

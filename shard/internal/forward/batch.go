@@ -48,20 +48,24 @@ func (f *Forwarder) AddToBatch(node string, group uint64, req op.Request, reply 
 	if len(req.Raw) > batchBytes || !compat.At(f.Map().FeatureLevel).Bundles {
 		return false
 	}
-	to, all := destination{node, group}, &f.batches
+	to := destination{node, group}
+	all := &f.batches
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	b := all.open[to]
 	if b == nil || b.full() {
 		next := &writeBatch{call: []byte{byte(peercall.Batch)}}
-		if !f.Background.Start(func() { f.sendBatch(to, next) }) {
+		started := f.Background.Start(func() { f.sendBatch(to, next) })
+		if !started {
 			return false
 		}
-		b, all.open[to] = next, next
+		b = next
+		all.open[to] = next
 	}
 	f.Sent.Add(RequestsIn(req.Op))
 	all.request = req.AppendTo(reuse.Empty(all.request))
-	b.call, b.replies = peercall.AppendPart(b.call, all.request), append(b.replies, reply)
+	b.call = peercall.AppendPart(b.call, all.request)
+	b.replies = append(b.replies, reply)
 	return true
 }
 
@@ -160,12 +164,15 @@ func newBatchResults(n int) *batchResults {
 
 // Reply keeps a result, if there is room in the answer. Otherwise the sender repeats the write alone, and gets the result from its session.
 func (r *batchResult) Reply(res op.Result) {
-	if size := int64(encodedSize(&res)); r.all.bytes.Add(size)-size > peercall.MaxAnswerBytes { // one result always fits
+	size := int64(encodedSize(&res))
+	before := r.all.bytes.Add(size) - size
+	if before > peercall.MaxAnswerBytes { // one result always fits
 		r.all.bytes.Add(-size)
 		res = op.Fail(op.UnknownOutcome("the result is too large for a bundle"))
 	}
 	r.encoded = res.AppendTo(make([]byte, 0, encodedSize(&res)))
-	if r.all.missing.Add(-1) == 0 {
+	missing := r.all.missing.Add(-1)
+	if missing == 0 {
 		close(r.all.complete)
 	}
 }

@@ -27,7 +27,7 @@ type Config struct {
 	Peers      *peercall.Client
 	Background *tasks.Group
 	Map        func() *placement.Map
-	Leader     func(group uint64) (node string, reign context.Context)
+	Leader     func(group uint64) (node string, leadership context.Context)
 	Serve      func(op.Request, op.Replier) // on this node
 	MaxWaits   int64                        // how many forwarded reads may wait for a change
 }
@@ -93,12 +93,12 @@ func (f *Forwarder) WhileLeading(ctx context.Context, node string, group uint64,
 }
 
 func (f *Forwarder) awaitOtherLeader(ctx context.Context, to destination) {
-	leader, reign := f.Leader(to.group)
+	leader, leadership := f.Leader(to.group)
 	if leader != to.node {
 		return
 	}
 	select {
-	case <-reign.Done():
+	case <-leadership.Done():
 	case <-time.After(leaderTimeout):
 	case <-ctx.Done():
 	}

@@ -9,7 +9,8 @@ import (
 // NotLeaderError returns the error for a caller that should ask the leader. It names the leader, or says
 // why there is none.
 func (g *Group) NotLeaderError() *op.Error {
-	leader, why := g.Raft.Leader(), "this node does not lead the key's group"
+	leader := g.Raft.Leader()
+	why := "this node does not lead the key's group"
 	switch {
 	case leader == g.Self || leader != g.ServingLeader():
 		return op.Unavailable("the leader of group %d is taking over", g.ID)

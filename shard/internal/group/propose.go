@@ -26,8 +26,8 @@ func Encode(o op.Write) []byte { return op.AppendCommand(nil, op.Command{Op: o})
 func (g *Group) Propose(o op.Op, raw []byte, reply op.Replier) {
 	var few [8]byte
 	marks := g.AppendMarks(few[:0], o)
-	if patience := g.delayOf(o); patience > 0 {
-		g.Batcher.Piggyback(raw, marks, reply, patience)
+	if delay := g.delayOf(o); delay > 0 {
+		g.Batcher.Piggyback(raw, marks, reply, delay)
 	} else {
 		g.Batcher.AddAt(g.DueTime(o), raw, marks, reply)
 	}
@@ -53,11 +53,11 @@ func (g *Group) delayOf(o op.Op) time.Duration {
 	if !finish.Commit || !compat.At(g.Map().FeatureLevel).FewerRounds || !g.FSM.PreparedQuietly(finish.Attempt) {
 		return 0
 	}
-	patience := g.Flusher.CommitTime() // no later write would lose more than that
+	delay := g.Flusher.CommitTime() // no later write would lose more than that
 	if !txn.IsNumberOf(g.Self, finish.Attempt.Number) {
-		patience *= 2 // the reply and the client's next write travel between the nodes
+		delay *= 2 // the reply and the client's next write travel between the nodes
 	}
-	return patience
+	return delay
 }
 
 // AwaitFinished waits for the prepared transactions that may have been acknowledged.
@@ -80,7 +80,8 @@ func (g *Group) ProposeAlone(ctx context.Context, o op.Write) op.Result {
 
 // ProposeStep proposes a step of a restore or a split, unless the last one has no outcome yet. It does not wait.
 func (g *Group) ProposeStep(o op.Write) {
-	if g.StepInFlight.CompareAndSwap(false, true) {
+	wasIdle := g.StepInFlight.CompareAndSwap(false, true)
+	if wasIdle {
 		g.Raft.Propose(g.entryOf(o), func(consensus.Result) { g.StepInFlight.Store(false) })
 	}
 }

@@ -25,9 +25,14 @@ func (g *Group) Status() op.ReplicaStatus {
 		return g.coldStatus()
 	}
 	s := ReplicaStatus(g.ID, g.Raft.Status())
-	mark, stats := g.FSM.Mark(), g.Stats()
-	s.Applied, s.Digest = mark.Index, mark.Digest
-	s.Keys, s.Expiring, s.Bytes, s.Time = stats.Keys, stats.Expiring, stats.Bytes, g.FSM.Time()
+	mark := g.FSM.Mark()
+	stats := g.Stats()
+	s.Applied = mark.Index
+	s.Digest = mark.Digest
+	s.Keys = stats.Keys
+	s.Expiring = stats.Expiring
+	s.Bytes = stats.Bytes
+	s.Time = g.FSM.Time()
 	if stats.Databases[0].Keys != stats.Keys {
 		s.Databases = new(stats.Databases)
 	}
@@ -35,12 +40,19 @@ func (g *Group) Status() op.ReplicaStatus {
 	s.LargestSlot = stats.LargestSlot
 	s.Shedding = stats.Shedding || g.FSM.SnapshotOutdated()
 	s.Dormant = g.Raft.Dormant() != nil
-	s.Sessions, s.SessionBytes, s.Locks = stats.Sessions, stats.SessionBytes, stats.Locks
-	s.NamedLocks, s.Waits = stats.NamedLocks, stats.Waits
+	s.Sessions = stats.Sessions
+	s.SessionBytes = stats.SessionBytes
+	s.Locks = stats.Locks
+	s.NamedLocks = stats.NamedLocks
+	s.Waits = stats.Waits
 	s.Migrating = stats.Migrating
-	s.Limit, s.Evicted, s.Expired = stats.Settings.MaxBytes, stats.Evicted, stats.Expired
-	s.EvictedPersistent, s.Rules = stats.EvictedPersistent, g.FSM.Rules()
-	s.MemoryUsed, s.MemoryHeld = stats.MemoryUsed, stats.MemoryHeld
+	s.Limit = stats.Settings.MaxBytes
+	s.Evicted = stats.Evicted
+	s.Expired = stats.Expired
+	s.EvictedPersistent = stats.EvictedPersistent
+	s.Rules = g.FSM.Rules()
+	s.MemoryUsed = stats.MemoryUsed
+	s.MemoryHeld = stats.MemoryHeld
 	if g.Raft.Leader() == "" {
 		s.Last = g.lastEntry()
 	}

@@ -89,7 +89,8 @@ func (c *StopCheck) MayStop(ctx context.Context) error {
 		defer c.mu.Unlock()
 		return c.err
 	}
-	c.at, c.err = time.Now(), op.Unavailable("%s is asking the other nodes; try again", c.Self)
+	c.at = time.Now()
+	c.err = op.Unavailable("%s is asking the other nodes; try again", c.Self)
 	yields := c.Witness && time.Since(c.requested) < stopRequestAge
 	if yields {
 		c.claimed = c.at

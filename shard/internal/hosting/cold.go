@@ -29,7 +29,7 @@ type roleChange struct {
 // coldPause is the time between two looks at whether a replica may become cold.
 const coldPause = 500 * time.Millisecond
 
-// follow is called at every beat.
+// follow is called at every tick.
 func (c *roleChange) follow() {
 	cold := c.group.Raft.Cold()
 	switch {

@@ -18,7 +18,7 @@ import (
 // See docs/decisions/0011-cross-group-transactions.md and docs/decisions/0072-deliveries.md.
 
 const (
-	// balanceTicks and auditTicks are how many beats pass between checks for a better leader, and
+	// balanceTicks and auditTicks are how many ticks pass between checks for a better leader, and
 	// between comparisons of digests: about a second, and two.
 	balanceTicks = 7
 	auditTicks   = 13
@@ -32,22 +32,22 @@ type Maintenance struct {
 }
 
 // NewMaintenance returns the maintenance of a manager's replicas, and of the meta group.
-func NewMaintenance(rs *Manager) *Maintenance {
-	return &Maintenance{manager: rs, splitRoom: split.NewMemory(split.MemoryConfig{Self: rs.Self, Replicas: rs.Table.splitParts, Map: rs.Map})}
+func NewMaintenance(mg *Manager) *Maintenance {
+	return &Maintenance{manager: mg, splitRoom: split.NewMemory(split.MemoryConfig{Self: mg.Self, Replicas: mg.Table.splitParts, Map: mg.Map})}
 }
 
-// BalanceSoon lets the leaders here look for better ones at the next beat.
+// BalanceSoon lets the leaders here look for better ones at the next tick.
 func (mt *Maintenance) BalanceSoon() { mt.urgent.Store(true) }
 
 // Run does the periodic work of all groups in one goroutine. With a ticker per group, many idle
 // groups would cost a node more than everything else. Work that waits for other nodes runs beside
 // it.
 func (mt *Maintenance) Run() {
-	for beat := 1; tasks.Pause(mt.manager.Context, consensus.UntilNext(timing.Tick)); beat++ {
+	for tick := 1; tasks.Pause(mt.manager.Context, consensus.UntilNext(timing.Tick)); tick++ {
 		mt.manager.TimeSource.Check()
 		mt.manager.Majorities.Check()
 		urgent := mt.urgent.Swap(false)
-		balance := urgent || beat%balanceTicks == 0
+		balance := urgent || tick%balanceTicks == 0
 		if balance {
 			if m := mt.manager.Meta(); m != nil {
 				m.Raft.CheckCommits()
@@ -66,7 +66,7 @@ func (mt *Maintenance) Run() {
 				r.members.Check()
 				r.duties.WarnOfEvictions()
 			}
-			if beat%auditTicks == 0 {
+			if tick%auditTicks == 0 {
 				r.Auditor.Check()
 			}
 		}

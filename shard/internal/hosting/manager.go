@@ -104,51 +104,51 @@ func New(c Config) *Manager {
 }
 
 // wanted returns the replicas that a map gives this node, by group.
-func (rs *Manager) wanted(m placement.Map) map[uint64]assignment {
+func (mg *Manager) wanted(m placement.Map) map[uint64]assignment {
 	wanted := map[uint64]assignment{}
-	for _, id := range m.Replicas(rs.Self) {
+	for _, id := range m.Replicas(mg.Self) {
 		g, _ := m.Group(id)
-		r, _ := g.Member(rs.Self)
+		r, _ := g.Member(mg.Self)
 		wanted[id] = assignment{member: r}
 	}
-	for id, r := range m.Joining(rs.Self) { // it may replace one that is in quarantine here, or be a reader that gets a vote
+	for id, r := range m.Joining(mg.Self) { // it may replace one that is in quarantine here, or be a reader that gets a vote
 		wanted[id] = assignment{r, wanted[id].member != r}
 	}
 	return wanted
 }
 
 // Follow brings the replicas of this node in line with a map.
-func (rs *Manager) Follow(m placement.Map) error {
-	if m.Epoch < rs.Store.Identity().Joined {
+func (mg *Manager) Follow(m placement.Map) error {
+	if m.Epoch < mg.Store.Identity().Joined {
 		return nil // it gets all maps, from the first one on, and an old one may name a node with its id that had other data
 	}
-	self, known := m.Node(rs.Self)
-	replaced := self.Joined > rs.Store.Identity().Joined
+	self, known := m.Node(mg.Self)
+	replaced := self.Joined > mg.Store.Identity().Joined
 	if replaced || !known && compat.At(m.FeatureLevel).Elastic {
 		return formation.ErrRemoved
 	}
-	wanted := rs.wanted(m)
-	rs.changing.Lock()
-	defer rs.changing.Unlock()
+	wanted := mg.wanted(m)
+	mg.changing.Lock()
+	defer mg.changing.Unlock()
 	for id, h := range wanted {
 		placed, _ := m.Group(id)
-		if old := placed.Revived; old != nil && h.member == placed.Replicas[0] && !h.joining && len(placed.Replicas) == 1 && !rs.Store.Born(id, h.member.Generation) {
-			if rs.Witness {
+		if old := placed.Revived; old != nil && h.member == placed.Replicas[0] && !h.joining && len(placed.Replicas) == 1 && !mg.Store.Born(id, h.member.Generation) {
+			if mg.Witness {
 				return fmt.Errorf("group %d must recover from this node, which cannot hold its records: start it without --witness, and with enough memory", id)
 			}
-			if err := rs.revive(placed); err != nil {
+			if err := mg.revive(placed); err != nil {
 				return fmt.Errorf("recover group %d: %w", id, err)
 			}
 		}
 	}
 	if compat.At(m.FeatureLevel).Elastic {
-		rs.dropUnwanted(m, wanted)
-		rs.Copies.DropFinished(m)
+		mg.dropUnwanted(m, wanted)
+		mg.Copies.DropFinished(m)
 	}
-	open := func(id uint64) error { return rs.openLocked(id, wanted[id]) }
+	open := func(id uint64) error { return mg.openLocked(id, wanted[id]) }
 	var stored []uint64
 	for _, id := range slices.Sorted(maps.Keys(wanted)) {
-		if rs.Store.Born(id, wanted[id].member.Generation) {
+		if mg.Store.Born(id, wanted[id].member.Generation) {
 			stored = append(stored, id)
 			continue
 		}
@@ -164,54 +164,55 @@ func (rs *Manager) Follow(m placement.Map) error {
 
 // dropUnwanted closes the replicas that the map no longer names, and deletes their files. A replica that is newer than the
 // map stays: the map may be the one that was saved before the last start.
-func (rs *Manager) dropUnwanted(m placement.Map, wanted map[uint64]assignment) {
-	stored, err := rs.Store.Stored()
+func (mg *Manager) dropUnwanted(m placement.Map, wanted map[uint64]assignment) {
+	stored, err := mg.Store.Stored()
 	if err != nil {
-		rs.Log.Warn("old replicas cannot be looked for; check the disk", "err", err)
+		mg.Log.Warn("old replicas cannot be looked for; check the disk", "err", err)
 	}
 	for _, id := range stored {
 		if id.Group == meta.Group || id.Generation > m.Epoch || wanted[id.Group].member.Generation == id.Generation {
 			continue
 		}
-		reason, _ := rs.Quarantined(id.Group)
-		rs.mu.Lock()
-		delete(rs.outOfService, id.Group)
-		delete(rs.lastEntries, id.Group)
-		rs.mu.Unlock()
-		old := rs.Table.removeGeneration(id.Group, id.Generation)
+		reason, _ := mg.Quarantined(id.Group)
+		mg.mu.Lock()
+		delete(mg.outOfService, id.Group)
+		delete(mg.lastEntries, id.Group)
+		mg.mu.Unlock()
+		old := mg.Table.removeGeneration(id.Group, id.Generation)
 		var err error
 		if old != nil {
 			err = old.Close()
 		}
-		if err = errors.Join(err, rs.discard(id, reason)); err != nil {
-			rs.Log.Warn("a replica that moved away cannot be deleted; check the disk", "group", id.Group, "err", err)
+		err = errors.Join(err, mg.discard(id, reason))
+		if err != nil {
+			mg.Log.Warn("a replica that moved away cannot be deleted; check the disk", "group", id.Group, "err", err)
 			continue
 		}
-		rs.Log.Info("the replica moved away from this node", "group", id.Group)
+		mg.Log.Info("the replica moved away from this node", "group", id.Group)
 	}
 }
 
 // openLocked starts a replica, unless it runs or is in quarantine.
-func (rs *Manager) openLocked(id uint64, h assignment) error {
-	if reason, yes := rs.Quarantined(id); yes {
-		rs.logQuarantined(id, reason)
+func (mg *Manager) openLocked(id uint64, h assignment) error {
+	if reason, yes := mg.Quarantined(id); yes {
+		mg.logQuarantined(id, reason)
 		if reason == storage.Outdated {
-			rs.inspectOutdated(id, h.member.Generation)
+			mg.inspectOutdated(id, h.member.Generation)
 		}
 		return nil
 	}
-	if rs.Table.runs(id) {
+	if mg.Table.runs(id) {
 		return nil
 	}
-	if err := rs.markIfLost(id, h.member.Generation); err != nil {
+	if err := mg.markIfLost(id, h.member.Generation); err != nil {
 		return fmt.Errorf("the replica of group %d is missing: %w", id, err)
 	}
 	served := make(chan struct{})
-	r, err := rs.open(id, h, served)
+	r, err := mg.open(id, h, served)
 	if err != nil {
-		return rs.quarantineDamaged(id, fmt.Errorf("open the replica of group %d: %w", id, err))
+		return mg.quarantineDamaged(id, fmt.Errorf("open the replica of group %d: %w", id, err))
 	}
-	added := rs.Table.add(r)
+	added := mg.Table.add(r)
 	close(served)
 	if !added {
 		return errors.Join(tasks.ErrClosed, r.Close())
@@ -220,52 +221,56 @@ func (rs *Manager) openLocked(id uint64, h assignment) error {
 }
 
 // reopen closes the replica of a group, and opens it again from its data.
-func (rs *Manager) reopen(r *Replica) {
-	rs.changing.Lock()
-	defer rs.changing.Unlock()
-	if rs.Table.ReplicaOf(r.Group.ID, r.Group.Member.Generation) != r || rs.Table.remove(r.Group.ID) != r {
-		return // it is being closed, or was restarted meanwhile
+func (mg *Manager) reopen(r *Replica) {
+	mg.changing.Lock()
+	defer mg.changing.Unlock()
+	if mg.Table.ReplicaOf(r.Group.ID, r.Group.Member.Generation) != r {
+		return // it was restarted meanwhile
 	}
-	rs.closeForRestart(r)
-	rs.restartLocked(r)
+	removed := mg.Table.remove(r.Group.ID)
+	if removed != r {
+		return // it is being closed
+	}
+	mg.closeForRestart(r)
+	mg.restartLocked(r)
 }
 
 // rebuild takes a replica whose memory is corrupt out of service, and builds its state again from its files. These are sound: they have
 // checksums, and a corrupt state never becomes a snapshot. See docs/decisions/0005-snapshots-and-digests.md.
-func (rs *Manager) rebuild(r *Replica, cause error) {
-	rs.changing.Lock()
-	defer rs.changing.Unlock()
-	if rs.Table.ReplicaOf(r.Group.ID, r.Group.Member.Generation) != r {
+func (mg *Manager) rebuild(r *Replica, cause error) {
+	mg.changing.Lock()
+	defer mg.changing.Unlock()
+	if mg.Table.ReplicaOf(r.Group.ID, r.Group.Member.Generation) != r {
 		return // it was restarted meanwhile
 	}
-	removed := rs.Table.remove(r.Group.ID)
+	removed := mg.Table.remove(r.Group.ID)
 	if removed != r {
 		return // it is being closed
 	}
 	r.Group.Log.Error("the records in memory are corrupt, so the replica leaves service and loads them from its disk; check this machine's RAM", "err", cause)
 	r.Handover.Resign()
-	rs.closeForRestart(r)
+	mg.closeForRestart(r)
 	r.Group.FSM.Unload() // a full node has no room for both states
-	rs.restartLocked(r)
+	mg.restartLocked(r)
 }
 
-func (rs *Manager) closeForRestart(r *Replica) {
+func (mg *Manager) closeForRestart(r *Replica) {
 	if err := r.Close(); err != nil {
-		rs.Log.Info("a replica cannot be closed before its restart", "group", r.Group.ID, "err", err)
+		mg.Log.Info("a replica cannot be closed before its restart", "group", r.Group.ID, "err", err)
 	}
 }
 
 // restartLocked opens a closed replica again.
-func (rs *Manager) restartLocked(r *Replica) {
-	joins := r.Group.Joining && !r.Group.IsMemberIn(rs.Map())
-	if err := rs.openLocked(r.Group.ID, assignment{r.Group.Member, joins}); err != nil && !errors.Is(err, tasks.ErrClosed) {
-		rs.Fail(err)
+func (mg *Manager) restartLocked(r *Replica) {
+	joins := r.Group.Joining && !r.Group.IsMemberIn(mg.Map())
+	if err := mg.openLocked(r.Group.ID, assignment{r.Group.Member, joins}); err != nil && !errors.Is(err, tasks.ErrClosed) {
+		mg.Fail(err)
 	}
-	rs.Table.Promote(*rs.Map()) // the map may have changed meanwhile
+	mg.Table.Promote(*mg.Map()) // the map may have changed meanwhile
 }
 
-func (rs *Manager) Status(id uint64) op.ReplicaStatus {
-	if r := rs.Table.Member(id); r != nil {
+func (mg *Manager) Status(id uint64) op.ReplicaStatus {
+	if r := mg.Table.Member(id); r != nil {
 		s := r.Status()
 		if s.Role == health.RoleFollower && members.IsReader(r.Group.Placement(), r.Group.Member) {
 			s.Role = health.RoleReader
@@ -273,18 +278,20 @@ func (rs *Manager) Status(id uint64) op.ReplicaStatus {
 		return s
 	}
 	s := op.ReplicaStatus{Group: id, Role: health.RoleStarting}
-	if reason, out := rs.Quarantined(id); out {
-		s.Role, s.Reason = health.RoleQuarantined, reason
+	if reason, out := mg.Quarantined(id); out {
+		s.Role = health.RoleQuarantined
+		s.Reason = reason
 		if reason == storage.Conflict {
 			s.Reason = health.Damaged + reason
 		}
 		if reason == storage.Outdated {
 			s.Role = health.RoleOutdated
-			rs.mu.RLock()
-			s.Last = rs.lastEntries[id]
-			rs.mu.RUnlock()
-			s.Last.Time = timeshift.Add(s.Last.Time, -rs.Map().LogOffset)
-			s.Applied, s.Time = s.Last.Index, s.Last.Time
+			mg.mu.RLock()
+			s.Last = mg.lastEntries[id]
+			mg.mu.RUnlock()
+			s.Last.Time = timeshift.Add(s.Last.Time, -mg.Map().LogOffset)
+			s.Applied = s.Last.Index
+			s.Time = s.Last.Time
 		}
 	}
 	return s

@@ -18,7 +18,8 @@ import (
 // openTogether opens the replicas of some groups, as many at once as there are processors. It returns the first error.
 func openTogether(groups []uint64, open func(group uint64) error) error {
 	var all sync.WaitGroup
-	errs, running := make([]error, len(groups)), make(chan struct{}, runtime.GOMAXPROCS(0))
+	errs := make([]error, len(groups))
+	running := make(chan struct{}, runtime.GOMAXPROCS(0))
 	for i, group := range groups {
 		running <- struct{}{}
 		all.Go(func() {
@@ -49,9 +50,9 @@ func (o *openingStates) memoryHeld() (bytes int64) {
 }
 
 // MemoryHeld returns how many bytes are reserved for the records of all replicas, with those that are being opened.
-func (rs *Manager) MemoryHeld() int64 {
-	bytes := rs.opening.memoryHeld()
-	for _, r := range rs.Table.All() {
+func (mg *Manager) MemoryHeld() int64 {
+	bytes := mg.opening.memoryHeld()
+	for _, r := range mg.Table.All() {
 		bytes += r.Group.FSM.MemoryHeld()
 	}
 	return bytes
@@ -78,12 +79,12 @@ func createFolder(store Store, group uint64) error {
 }
 
 // CreateFirstFolders must be called before a founder saves its first map.
-func (rs *Manager) CreateFirstFolders(m placement.Map) error {
-	for group, h := range rs.wanted(m) {
+func (mg *Manager) CreateFirstFolders(m placement.Map) error {
+	for group, h := range mg.wanted(m) {
 		if h.member.Generation != meta.FirstGeneration {
 			continue
 		}
-		if err := createFolder(rs.Store, group); err != nil {
+		if err := createFolder(mg.Store, group); err != nil {
 			return err
 		}
 	}
@@ -91,9 +92,9 @@ func (rs *Manager) CreateFirstFolders(m placement.Map) error {
 }
 
 // markIfLost marks a first replica without a folder as one that has run. It is then refused as damaged.
-func (rs *Manager) markIfLost(group, generation uint64) error {
-	if generation != meta.FirstGeneration || rs.Store.Born(group, generation) || hasFolder(rs.Store, group) {
+func (mg *Manager) markIfLost(group, generation uint64) error {
+	if generation != meta.FirstGeneration || mg.Store.Born(group, generation) || hasFolder(mg.Store, group) {
 		return nil
 	}
-	return rs.Store.MarkBorn(group, generation)
+	return mg.Store.MarkBorn(group, generation)
 }

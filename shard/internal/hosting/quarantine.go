@@ -15,59 +15,59 @@ import (
 // replaces it. See docs/decisions/0005-snapshots-and-digests.md.
 
 // Quarantined reports whether this node's replica of a group is out of service, and why.
-func (rs *Manager) Quarantined(group uint64) (reason string, out bool) {
-	rs.mu.RLock()
-	reason, out = rs.outOfService[group]
-	rs.mu.RUnlock()
+func (mg *Manager) Quarantined(group uint64) (reason string, out bool) {
+	mg.mu.RLock()
+	reason, out = mg.outOfService[group]
+	mg.mu.RUnlock()
 	if out {
 		return reason, true
 	}
-	return rs.Store.Quarantined(group)
+	return mg.Store.Quarantined(group)
 }
 
 // logQuarantined logs, once, that a replica was already in quarantine before the start.
-func (rs *Manager) logQuarantined(group uint64, reason string) {
-	rs.mu.Lock()
-	_, known := rs.outOfService[group]
-	rs.outOfService[group] = reason
-	rs.mu.Unlock()
+func (mg *Manager) logQuarantined(group uint64, reason string) {
+	mg.mu.Lock()
+	_, known := mg.outOfService[group]
+	mg.outOfService[group] = reason
+	mg.mu.Unlock()
 	if !known {
-		rs.Log.Error("replica stays in quarantine: this node does not serve the group; keep the other nodes running",
+		mg.Log.Error("replica stays in quarantine: this node does not serve the group; keep the other nodes running",
 			"group", group, "reason", reason)
 	}
 }
 
 // Quarantine takes this node's replica of a group out of service for good. The data directory
 // remembers it after a restart.
-func (rs *Manager) Quarantine(group uint64, reason string) {
-	rs.Log.Error("replica goes into quarantine: this node no longer serves the group; keep the other nodes running",
+func (mg *Manager) Quarantine(group uint64, reason string) {
+	mg.Log.Error("replica goes into quarantine: this node no longer serves the group; keep the other nodes running",
 		"group", group, "reason", reason)
-	rs.mu.Lock()
-	rs.outOfService[group] = reason
-	rs.mu.Unlock()
-	if err := rs.Store.Quarantine(group, reason); err != nil {
-		rs.Log.Error("the quarantine cannot be saved, and would end with this process; check the disk", "group", group, "err", err)
+	mg.mu.Lock()
+	mg.outOfService[group] = reason
+	mg.mu.Unlock()
+	if err := mg.Store.Quarantine(group, reason); err != nil {
+		mg.Log.Error("the quarantine cannot be saved, and would end with this process; check the disk", "group", group, "err", err)
 	}
-	r := rs.Table.remove(group)
+	r := mg.Table.remove(group)
 	if r == nil {
 		return
 	}
 	r.Handover.Resign()
 	if err := r.Close(); err != nil {
-		rs.Log.Info("a replica in quarantine cannot be closed", "group", group, "err", err)
+		mg.Log.Info("a replica in quarantine cannot be closed", "group", group, "err", err)
 	}
 }
 
 // quarantineDamaged keeps a replica out of service if err is damage, and the group has other voters. Otherwise it returns err. It writes
 // no mark: the next start finds the damage again, unless an operator has repaired it.
-func (rs *Manager) quarantineDamaged(group uint64, err error) error {
-	if !errors.Is(err, storage.ErrDamaged) || meta.SoleVoter(rs.Self, meta.NodesOf(meta.PlacedIn(rs.Map(), group))) {
+func (mg *Manager) quarantineDamaged(group uint64, err error) error {
+	if !errors.Is(err, storage.ErrDamaged) || meta.SoleVoter(mg.Self, meta.NodesOf(meta.PlacedIn(mg.Map(), group))) {
 		return err
 	}
-	rs.Log.Error("a damaged replica goes into quarantine; it is replaced once its group has a sound majority without it", "group", group, "err", err)
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	rs.outOfService[group] = health.Damaged + err.Error()
+	mg.Log.Error("a damaged replica goes into quarantine; it is replaced once its group has a sound majority without it", "group", group, "err", err)
+	mg.mu.Lock()
+	defer mg.mu.Unlock()
+	mg.outOfService[group] = health.Damaged + err.Error()
 	return nil
 }
 
@@ -78,22 +78,22 @@ type asideStore interface {
 }
 
 // discard deletes a closed replica, or sets it aside if the reason of its quarantine calls for that.
-func (rs *Manager) discard(id storage.ReplicaID, reason string) error {
-	store, repairable := rs.Store.(asideStore)
+func (mg *Manager) discard(id storage.ReplicaID, reason string) error {
+	store, repairable := mg.Store.(asideStore)
 	if repairable && (reason == storage.Conflict || strings.HasPrefix(reason, health.Damaged)) {
 		return store.SetAside(id.Group, id.Generation)
 	}
-	return rs.Store.Drop(id.Group, id.Generation)
+	return mg.Store.Drop(id.Group, id.Generation)
 }
 
 // HasLostWrites reports whether this node keeps committed entries that their group has lost.
-func (rs *Manager) HasLostWrites() bool {
-	if store, ok := rs.Store.(asideStore); ok && store.HasLostWrites() {
+func (mg *Manager) HasLostWrites() bool {
+	if store, ok := mg.Store.(asideStore); ok && store.HasLostWrites() {
 		return true
 	}
-	rs.mu.RLock()
-	defer rs.mu.RUnlock()
-	return slices.Contains(slices.Collect(maps.Values(rs.outOfService)), storage.Conflict)
+	mg.mu.RLock()
+	defer mg.mu.RUnlock()
+	return slices.Contains(slices.Collect(maps.Values(mg.outOfService)), storage.Conflict)
 }
 
 // If the setting durability is not disk, a replica can lose writes that it has acknowledged. It never votes again, and is replaced.
@@ -102,30 +102,30 @@ func (rs *Manager) HasLostWrites() bool {
 
 // InspectAllOutdated must run before other nodes can ask for the status. Until then, the status shows outdated replicas as empty.
 // A recovery would not choose them.
-func (rs *Manager) InspectAllOutdated() error {
-	stored, err := rs.Store.Stored()
-	wanted := rs.wanted(*rs.Map())
+func (mg *Manager) InspectAllOutdated() error {
+	stored, err := mg.Store.Stored()
+	wanted := mg.wanted(*mg.Map())
 	for _, id := range stored {
-		if reason, _ := rs.Quarantined(id.Group); reason == storage.Outdated && wanted[id.Group].member.Generation == id.Generation {
-			rs.inspectOutdated(id.Group, id.Generation)
+		if reason, _ := mg.Quarantined(id.Group); reason == storage.Outdated && wanted[id.Group].member.Generation == id.Generation {
+			mg.inspectOutdated(id.Group, id.Generation)
 		}
 	}
 	return err
 }
 
 // inspectOutdated notes how much an outdated replica has.
-func (rs *Manager) inspectOutdated(id, generation uint64) {
-	rs.mu.RLock()
-	_, known := rs.lastEntries[id]
-	rs.mu.RUnlock()
+func (mg *Manager) inspectOutdated(id, generation uint64) {
+	mg.mu.RLock()
+	_, known := mg.lastEntries[id]
+	mg.mu.RUnlock()
 	if known {
 		return
 	}
-	last, err := LastEntryOf(rs.Store, id, generation)
+	last, err := LastEntryOf(mg.Store, id, generation)
 	if err != nil {
-		rs.Log.Warn("an outdated replica cannot be read", "group", id, "err", err)
+		mg.Log.Warn("an outdated replica cannot be read", "group", id, "err", err)
 	}
-	rs.mu.Lock()
-	rs.lastEntries[id] = last
-	rs.mu.Unlock()
+	mg.mu.Lock()
+	mg.lastEntries[id] = last
+	mg.mu.Unlock()
 }

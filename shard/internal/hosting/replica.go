@@ -36,64 +36,64 @@ type Replica struct {
 
 // open starts this node's replica of a group. The caller closes served once the replica is in the table. Until then, a quarantine or a
 // restart waits.
-func (rs *Manager) open(id uint64, h assignment, served <-chan struct{}) (*Replica, error) {
+func (mg *Manager) open(id uint64, h assignment, served <-chan struct{}) (*Replica, error) {
 	later := func(task func()) {
-		rs.Background.Start(func() {
+		mg.Background.Start(func() {
 			select {
 			case <-served:
 				task()
-			case <-rs.Context.Done():
+			case <-mg.Context.Done():
 			}
 		})
 	}
 	r := new(Replica)
 	r.Group = group.New(group.Config{
-		ID: id, Member: h.member, Joining: h.joining, Self: rs.Self, Witness: rs.Witness, Log: rs.Log,
-		Clock: rs.TimeSource.Now, TimeSource: rs.TimeSource, Map: rs.Map, Full: rs.Store.Full, Health: rs.Health, Majorities: rs.Majorities,
-		Peers: rs.Peers, Meta: rs.Meta(), Flusher: rs.Flusher, Hash: rs.Map().Hash, Acknowledged: rs.Acknowledged,
-		FeedBytes:  rs.FeedBytes / max(len(rs.Map().Replicas(rs.Self)), 1),
-		Quarantine: func(reason string) { later(func() { rs.Quarantine(id, reason) }) },
-		Reopen:     func() { later(func() { rs.reopen(r) }) },
-		Rebuild:    func(cause error) { later(func() { rs.rebuild(r, cause) }) },
+		ID: id, Member: h.member, Joining: h.joining, Self: mg.Self, Witness: mg.Witness, Log: mg.Log,
+		Clock: mg.TimeSource.Now, TimeSource: mg.TimeSource, Map: mg.Map, Full: mg.Store.Full, Health: mg.Health, Majorities: mg.Majorities,
+		Peers: mg.Peers, Meta: mg.Meta(), Flusher: mg.Flusher, Hash: mg.Map().Hash, Acknowledged: mg.Acknowledged,
+		FeedBytes:  mg.FeedBytes / max(len(mg.Map().Replicas(mg.Self)), 1),
+		Quarantine: func(reason string) { later(func() { mg.Quarantine(id, reason) }) },
+		Reopen:     func() { later(func() { mg.reopen(r) }) },
+		Rebuild:    func(cause error) { later(func() { mg.rebuild(r, cause) }) },
 	})
-	promote := func() { later(func() { rs.Table.Promote(*rs.Map()) }) }
-	rs.addParts(r, promote)
-	if err := rs.start(r); err != nil {
+	promote := func() { later(func() { mg.Table.Promote(*mg.Map()) }) }
+	mg.addParts(r, promote)
+	if err := mg.start(r); err != nil {
 		return nil, err
 	}
 	return r, nil
 }
 
 // addParts creates the parts that need no running Raft.
-func (rs *Manager) addParts(r *Replica, promote func()) {
+func (mg *Manager) addParts(r *Replica, promote func()) {
 	g := r.Group
-	txns := duties.NewResolver(g, rs.Do)
+	txns := duties.NewResolver(g, mg.Do)
 	r.duties = duties.NewLeader(g, txns)
-	r.Reads = rs.Reader.NewReplica(g, txns.Resolve)
-	r.Writer = writes.New(writes.Config{Group: g, TakesDeletes: rs.TakesDeletes, Touch: r.Reads.Touch, Configure: r.duties.Configure, Resolve: txns.Resolve})
-	r.backupSource = backup.NewSource(g, rs.Copies)
-	r.restore = backup.NewRestoreWatch(g, rs.Log)
-	r.Handover = duties.NewHandover(duties.HandoverConfig{Group: g, Master: rs.Master, Slow: rs.Slow, Leaving: rs.Leaving, LockWrites: r.backupSource.Preempt})
+	r.Reads = mg.Reader.NewReplica(g, txns.Resolve)
+	r.Writer = writes.New(writes.Config{Group: g, TakesDeletes: mg.TakesDeletes, Touch: r.Reads.Touch, Configure: r.duties.Configure, Resolve: txns.Resolve})
+	r.backupSource = backup.NewSource(g, mg.Copies)
+	r.restore = backup.NewRestoreWatch(g, mg.Log)
+	r.Handover = duties.NewHandover(duties.HandoverConfig{Group: g, Master: mg.Master, Slow: mg.Slow, Leaving: mg.Leaving, LockWrites: r.backupSource.Preempt})
 	r.split = split.NewReplica(g, r.Handover)
 	r.role = &roleChange{group: g, handover: r.Handover, promote: promote}
-	r.Auditor = audit.New(g, &rs.replays)
+	r.Auditor = audit.New(g, &mg.replays)
 }
 
 // start starts Raft, and then the parts that need it.
-func (rs *Manager) start(r *Replica) error {
+func (mg *Manager) start(r *Replica) error {
 	g := r.Group
-	opened := rs.opening.add(g.FSM)
+	opened := mg.opening.add(g.FSM)
 	defer opened()
 	hooks := r.Reads.Hooks()
 	hooks.Audit = r.Auditor
-	hooks.Retention = rs.Archiving.Retention(g.StateBytes)
-	hooks.Witnessed = rs.Witnessed()
-	if err := g.Start(rs.Host, hooks); err != nil {
+	hooks.Retention = mg.Archiving.Retention(g.StateBytes)
+	hooks.Witnessed = mg.Witnessed()
+	if err := g.Start(mg.Host, hooks); err != nil {
 		return err
 	}
-	r.members = members.New(g, r.Handover, split.NewParent(g, rs.Copies).Advance)
+	r.members = members.New(g, r.Handover, split.NewParent(g, mg.Copies).Advance)
 	r.Auditor.Start(g.Raft)
-	rs.Archiving.Follow(g, &r.uploads)
+	mg.Archiving.Follow(g, &r.uploads)
 	if g.Raft.Cold() {
 		g.Background.Start(r.role.yieldWhileCold)
 	}

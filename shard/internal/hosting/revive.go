@@ -13,19 +13,21 @@ import (
 )
 
 // revive creates the first replica of a group that has lost its majority, from the old one here.
-func (rs *Manager) revive(placed placement.Group) error {
-	next, old := placed.Replicas[0], placed.Revived
-	if running := rs.Table.remove(placed.ID); running != nil {
+func (mg *Manager) revive(placed placement.Group) error {
+	next := placed.Replicas[0]
+	old := placed.Revived
+	running := mg.Table.remove(placed.ID)
+	if running != nil {
 		if err := running.Close(); err != nil {
 			return err
 		}
 	}
-	fsm := raftfsm.New(raftfsm.Config{Group: fmt.Sprint(placed.ID), Hash: rs.Map().Hash, Logger: rs.Log})
-	if _, err := consensus.Revive(rs.Store, placed.ID, old.Generation, fsm); err != nil {
+	fsm := raftfsm.New(raftfsm.Config{Group: fmt.Sprint(placed.ID), Hash: mg.Map().Hash, Logger: mg.Log})
+	if _, err := consensus.Revive(mg.Store, placed.ID, old.Generation, fsm); err != nil {
 		return err
 	}
-	rs.Log.Info("the group recovers from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()+rs.Map().WallOffset).UTC())
-	state, first, err := fsm.ReviveAt(rs.TimeSource.Now(), rs.Map().FeatureLevel)
+	mg.Log.Info("the group recovers from the replica here", "group", placed.ID, "until", time.UnixMilli(fsm.Time()+mg.Map().WallOffset).UTC())
+	state, first, err := fsm.ReviveAt(mg.TimeSource.Now(), mg.Map().FeatureLevel)
 	if err != nil {
 		return err
 	}
@@ -33,7 +35,7 @@ func (rs *Manager) revive(placed placement.Group) error {
 	snapshot, write := io.Pipe()
 	go func() { _ = state.Persist(pipeSink{write}) }()
 	seed := consensus.Seed{Group: placed.ID, Generation: next.Generation, Members: consensus.Members{Voters: placed.Replicas}, Index: first}
-	return errors.Join(seed.Store(rs.Store, snapshot), snapshot.Close())
+	return errors.Join(seed.Store(mg.Store, snapshot), snapshot.Close())
 }
 
 // pipeSink lets a snapshot be read while it is written.

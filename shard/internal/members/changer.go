@@ -112,7 +112,9 @@ func (mc *Changer) change() {
 
 // planStep returns the next step, and notes the progress.
 func (mc *Changer) planStep(ctx context.Context, placed placement.Group) step {
-	members, caughtUp, alive := mc.replica.Members(), false, false
+	members := mc.replica.Members()
+	caughtUp := false
+	alive := false
 	var id uint64
 	if placed.Change != nil {
 		id = placed.Change.ID

@@ -90,10 +90,12 @@ func IsReader(g placement.Group, r placement.Replica) bool {
 // A living replica goes after its successor has a vote, a dead one before: otherwise the group could lose its majority.
 func nextStep(g placement.Group, members []consensus.Member, self string, caughtUp, alive bool) step {
 	add, drop := difference(g, members)
-	isMember, votes := false, false
+	isMember := false
+	votes := false
 	for _, m := range members {
 		if add != nil && m.Replica == *add {
-			isMember, votes = true, m.Votes
+			isMember = true
+			votes = m.Votes
 		}
 	}
 	switch {

@@ -38,12 +38,13 @@ func repeatChange(ctx context.Context, c meta.Command, change func(context.Conte
 	ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
 	defer cancel()
 	once := c.User != nil && len(c.User.Secrets) > 0 && !c.Revoke // a secret that is added twice would displace the user's other one
-	patience, doubted := consensus.CallTimeout, false
+	timeout := consensus.CallTimeout
+	doubted := false
 	if once {
-		patience = consensus.WriteTimeout
+		timeout = consensus.WriteTimeout
 	}
 	for try := 0; ; try++ {
-		attempt, done := context.WithTimeout(ctx, patience)
+		attempt, done := context.WithTimeout(ctx, timeout)
 		p := change(attempt, c)
 		done()
 		doubted = doubted || p.Err().Is(op.ErrUnknownOutcome)
@@ -72,7 +73,8 @@ func (m *Replica) Propose(ctx context.Context, c meta.Command) meta.Result {
 		c.Time = m.Clock.Now() + next.WallOffset
 		c.Why = c.Why[:min(len(c.Why), MaxReason)]
 	} else {
-		c.Time, c.Why = 0, ""
+		c.Time = 0
+		c.Why = ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
 	defer cancel()

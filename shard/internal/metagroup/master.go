@@ -104,7 +104,8 @@ func (m *Master) Run(ctx context.Context) {
 }
 
 func (m *Master) survey(ctx context.Context, g *Replica) {
-	voters, next := g.Raft.Voters(), map[string]Candidate{}
+	voters := g.Raft.Voters()
+	next := map[string]Candidate{}
 	maps.Copy(next, *m.known.Load())
 	maps.DeleteFunc(next, func(id string, _ Candidate) bool { return !slices.Contains(voters, id) })
 	var due []string

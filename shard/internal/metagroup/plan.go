@@ -63,7 +63,8 @@ func (m *Replica) plan(ctx context.Context) {
 	if len(cluster.Next(m.lastReport(cluster))) == 0 && time.Since(m.surveyed) < surveyPeriod(cluster) {
 		return
 	}
-	m.surveyed, m.report = time.Now(), health.NewReport(m.Statuses(ctx, meta.NodeIDs(cluster)))
+	m.surveyed = time.Now()
+	m.report = health.NewReport(m.Statuses(ctx, meta.NodeIDs(cluster)))
 	for _, split := range cluster.BlockingSplits(m.report) {
 		const why = "a repair comes first"
 		aborted := m.Propose(ctx, meta.Command{End: &meta.ChangeEnd{Group: split.Group, ID: split.Change.ID}, Why: why})

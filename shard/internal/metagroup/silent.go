@@ -53,24 +53,27 @@ func (m *Replica) Silences() []op.Silence {
 
 // replaceSilent gives up one node that has been silent for too long.
 func (m *Replica) replaceSilent(ctx context.Context) {
-	cluster, now := *m.Map(), time.Now()
+	cluster := *m.Map()
+	now := time.Now()
 	report := m.lastReport(cluster)
 	m.noteSilent(cluster, report.Silent, now)
-	patience := cluster.Settings.Patience()
+	timeout := cluster.Settings.Patience()
 	var all []op.Silence
 	var due string
 	for _, id := range slices.Sorted(maps.Keys(m.silent.known)) {
 		s := m.silent.known[id]
-		left := max(patience-now.Sub(s.since), 0)
+		left := max(timeout-now.Sub(s.since), 0)
 		if s.epoch != cluster.Epoch || now.Sub(s.checked) >= health.CalmPeriod {
-			s.epoch, s.checked, s.kept = cluster.Epoch, now, ""
+			s.epoch = cluster.Epoch
+			s.checked = now
+			s.kept = ""
 			if err := cluster.CheckSilent(id, report); err != nil {
 				s.kept = meta.Refusal(err).Message
 			}
 		}
 		told := op.Silence{Node: id, For: now.Sub(s.since).Milliseconds(), Left: left.Milliseconds(), Kept: s.kept}
 		switch {
-		case patience == 0:
+		case timeout == 0:
 			told.Kept = "replace-after is off"
 		case 3*len(m.silent.known) > len(cluster.Nodes): // then the network is the cause, and copying would not help
 			told.Kept = "more than a third of all nodes are silent"
@@ -85,7 +88,7 @@ func (m *Replica) replaceSilent(ctx context.Context) {
 		return
 	}
 	m.Log.Info("a node is declared lost: it has been silent for too long, and others get its replicas", "peer", due, "since", m.silent.known[due].since)
-	if err := m.Propose(ctx, meta.Command{State: &meta.NodeState{Node: due, State: "lost"}, Why: "it has been silent for " + health.Roughly(patience.Milliseconds())}).Err(); err != nil {
+	if err := m.Propose(ctx, meta.Command{State: &meta.NodeState{Node: due, State: "lost"}, Why: "it has been silent for " + health.Roughly(timeout.Milliseconds())}).Err(); err != nil {
 		m.Log.Debug("the node cannot be replaced now", "peer", due, "err", err)
 	}
 }

@@ -28,7 +28,8 @@ const (
 
 // arrangeVoters makes one step towards the members that the meta group should have: all nodes get the map, and some vote.
 func (m *Replica) arrangeVoters(ctx context.Context) {
-	cluster, members := *m.Map(), m.Raft.Members()
+	cluster := *m.Map()
+	members := m.Raft.Members()
 	next := nextVoterStep(cluster, members, m.Self.ID, m.reaches)
 	var err error
 	switch next.do {
@@ -55,7 +56,8 @@ func (m *Replica) arrangeVoters(ctx context.Context) {
 
 // wantedVoters returns how many nodes should vote in the meta group. Each majority needs a data node, since a witness must not lead.
 func wantedVoters(cluster placement.Map) int {
-	data, witnesses := 0, 0
+	data := 0
+	witnesses := 0
 	for _, node := range cluster.Nodes {
 		switch {
 		case node.State != placement.Member:

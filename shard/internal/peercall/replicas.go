@@ -81,7 +81,8 @@ func (c *Client) HandOver(ctx context.Context, r *consensus.Replica, nodes []str
 		if !c.MayLead(ctx, node, r) {
 			continue
 		}
-		if err = over(ctx, node); err == nil {
+		err = over(ctx, node)
+		if err == nil {
 			return node, nil
 		}
 	}

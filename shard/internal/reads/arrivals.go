@@ -36,7 +36,8 @@ func (rd *Reader) Expect(key []byte, wake func()) (cancel func()) {
 func (rd *Reader) ReceivedEntries() uint64 { return rd.arrivals.entries.Load() }
 
 func (a *arrivals) expect(hash op.Hash, key []byte, wake func()) (cancel func()) {
-	mark, own := op.MarkOf(hash.SlotOf(key), key), &arrival{key, wake}
+	mark := op.MarkOf(hash.SlotOf(key), key)
+	own := &arrival{key, wake}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.byMark == nil {
@@ -48,7 +49,8 @@ func (a *arrivals) expect(hash op.Hash, key []byte, wake func()) (cancel func())
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		rest := slices.DeleteFunc(a.byMark[mark], func(x *arrival) bool { return x == own })
-		if a.byMark[mark] = rest; len(rest) == 0 {
+		a.byMark[mark] = rest
+		if len(rest) == 0 {
 			delete(a.byMark, mark)
 		}
 		a.number.Add(-1)

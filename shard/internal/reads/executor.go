@@ -54,7 +54,8 @@ func (rd *Reader) askToAnnounce(ctx context.Context, leader string, group uint64
 
 // Stamp implements shard.Replicas.Stamp.
 func (rd *Reader) Stamp(keys [][]byte) uint64 {
-	m, stamp := rd.Map(), uint64(1)
+	m := rd.Map()
+	stamp := uint64(1)
 	groups := make([]*Replica, 0, 8)
 	for _, key := range keys {
 		slot := m.SlotOf(key)

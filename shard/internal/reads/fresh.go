@@ -91,10 +91,11 @@ func (r *Replica) AnswerNoOp(o op.Op, reply op.Replier) bool {
 	}
 	trial := op.Trial{Idler: write}
 	res, ok := r.readLeased(&trial)
-	if ok = ok && trial.Idles; ok {
-		reply.Reply(res)
+	if !ok || !trial.Idles {
+		return false
 	}
-	return ok
+	reply.Reply(res)
+	return true
 }
 
 // readLeased reads the latest state, if this node can do so without asking others.

@@ -168,7 +168,8 @@ func (rd *Reader) Refresh(ctx context.Context, asked []op.Lookup) bool {
 	}
 	for i := range asked {
 		res := latest[m.GroupOf(asked[i].Slot)]
-		asked[i].Bound, asked[i].Now = res.Index, res.Number
+		asked[i].Bound = res.Index
+		asked[i].Now = res.Number
 	}
 	return true
 }

@@ -81,7 +81,8 @@ func (rd *Reader) remote(group uint64) *remoteReads {
 	}
 	rd.mu.Lock()
 	defer rd.mu.Unlock()
-	if r = rd.remotes[group]; r == nil {
+	r = rd.remotes[group]
+	if r == nil {
 		r = rd.newRemoteReads(group)
 		if rd.closed {
 			r.rounds.Close()
@@ -114,7 +115,8 @@ func (rd *Reader) Close() {
 }
 
 func (r *remoteReads) add(w remoteRead) {
-	if !r.rounds.Add(w) {
+	added := r.rounds.Add(w)
+	if !added {
 		w.reply.Reply(op.Fail(op.Unavailable("too many linearizable reads are waiting, or the node is stopping")))
 	}
 }
@@ -171,8 +173,8 @@ func (r *remoteReads) answer(ctx context.Context, waiting []remoteRead) (int, *o
 	if err := r.leaders.Majorities.Refusal(r.group); err != nil {
 		return 0, err
 	}
-	known, reign := r.leaders.Of(r.group)
-	ctx, cancel := routing.WhileLeader(ctx, reign)
+	known, leadership := r.leaders.Of(r.group)
+	ctx, cancel := routing.WhileLeader(ctx, leadership)
 	defer cancel()
 	q := newQuestion(r.group, local)
 	leader := r.target(known)
@@ -185,7 +187,8 @@ func (r *remoteReads) answer(ctx context.Context, waiting []remoteRead) (int, *o
 	}
 	r.named = ""
 	latest, answers, err := askLatest(ctx, r.peers, leader, q, waiting)
-	if r.silent++; ctx.Err() == nil {
+	r.silent++
+	if ctx.Err() == nil {
 		r.silent = 0
 	}
 	if local != nil && err == nil && latest.Number != 0 {

@@ -74,7 +74,8 @@ func (t *touches) finishSend() {
 func (t *touches) next(limit int) [][]byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	n, size := 0, 0
+	n := 0
+	size := 0
 	for ; n < min(limit, len(t.queue)) && size+len(t.queue[n]) <= touchBytes; n++ {
 		size += len(t.queue[n])
 		delete(t.known, string(t.queue[n]))

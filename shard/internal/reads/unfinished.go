@@ -54,13 +54,13 @@ func (r *Replica) tryRead(o op.Read, awaited raftfsm.Awaited, reply op.Replier) 
 
 // awaitRead reads again whenever a transaction has released its keys.
 func (r *Replica) awaitRead(o op.Read, awaited raftfsm.Awaited, released <-chan struct{}, reply op.Replier) {
-	patience := consensus.ReadTimeout
+	timeout := consensus.ReadTimeout
 	if awaited == raftfsm.AcknowledgedHere {
-		patience = localTimeout
+		timeout = localTimeout
 	} else {
 		r.resolve() // the coordinator may have died
 	}
-	ctx, cancel := context.WithTimeout(r.group.Context, patience)
+	ctx, cancel := context.WithTimeout(r.group.Context, timeout)
 	defer cancel()
 	defer r.group.Batcher.Urge()()
 	for released != nil {

@@ -31,7 +31,7 @@ type wait struct {
 	client  op.Leaver // nil if the replier cannot tell
 
 	// Under the lock of the waitList.
-	due    time.Time // the end of patience, or when the read should look again
+	due    time.Time // the end of timeout, or when the read should look again
 	at     int       // in the heap, if it is listed
 	listed bool
 
@@ -42,7 +42,8 @@ type wait struct {
 
 // await answers o when it has something to tell.
 func (r *Replica) await(o op.Awaiter, reply op.Replier) {
-	if r.waits.count.Add(1) > MaxWaits {
+	count := r.waits.count.Add(1)
+	if count > MaxWaits {
 		r.waits.count.Add(-1)
 		reply.Reply(op.Fail(op.Unavailable("%d reads wait at this node's replica of group %d, the limit", MaxWaits, r.group.ID)))
 		return
@@ -123,7 +124,8 @@ type waitList struct {
 func (l *waitList) schedule(w *wait, due time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if w.due = due; w.listed {
+	w.due = due
+	if w.listed {
 		heap.Fix(&l.byTime, w.at)
 	} else {
 		heap.Push(&l.byTime, w)
@@ -210,12 +212,14 @@ func (h waitHeap) Less(i, j int) bool { return h[i].due.Before(h[j].due) }
 
 func (h waitHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].at, h[j].at = i, j
+	h[i].at = i
+	h[j].at = j
 }
 
 func (h *waitHeap) Push(x any) {
 	w := x.(*wait)
-	w.at, w.listed = len(*h), true
+	w.at = len(*h)
+	w.listed = true
 	*h = append(*h, w)
 }
 

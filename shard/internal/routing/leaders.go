@@ -34,13 +34,13 @@ func NewLeaders(c Config) *Leaders {
 }
 
 // Of returns the node that leads a group, or "". The context ends when that changes.
-func (l *Leaders) Of(group uint64) (node string, reign context.Context) {
+func (l *Leaders) Of(group uint64) (node string, leadership context.Context) {
 	g := l.Group(group)
 	if g == nil {
 		return l.Roster.Leader(group)
 	}
-	reign = g.Raft.LeaderContext() // before the leader: it may change meanwhile
-	return g.ServingLeader(), reign
+	leadership = g.Raft.LeaderContext() // before the leader: it may change meanwhile
+	return g.ServingLeader(), leadership
 }
 
 // OtherVoters returns the nodes that can say who leads a group. The roster learns of a leader of release 1.2 only by polling.
@@ -64,10 +64,10 @@ func (l *Leaders) Redirect(m *placement.Map, group uint64) *op.Error {
 	return err
 }
 
-// WhileLeader returns a context that also ends with a reign.
-func WhileLeader(ctx, reign context.Context) (context.Context, context.CancelFunc) {
+// WhileLeader returns a context that also ends with a leadership.
+func WhileLeader(ctx, leadership context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(reign, cancel)
+	stop := context.AfterFunc(leadership, cancel)
 	return ctx, func() {
 		stop()
 		cancel()

@@ -130,7 +130,11 @@ func (ch *Children) Append(ctx context.Context, q EntriesRequest) ChildStatus {
 // Seed creates the replica here in the background, if it is not there. The caller asks again until the replica runs.
 func (ch *Children) Seed(s SeedRequest) ChildStatus {
 	c, wanted := ch.childOf(s)
-	if !wanted || ch.Store.Born(s.Group, s.Generation) || !ch.seeding.CompareAndSwap(0, s.Generation) {
+	if !wanted || ch.Store.Born(s.Group, s.Generation) {
+		return ChildStatus{}
+	}
+	wasIdle := ch.seeding.CompareAndSwap(0, s.Generation)
+	if !wasIdle {
 		return ChildStatus{}
 	}
 	started := ch.Background.Start(func() {
@@ -203,7 +207,8 @@ func (r *copyReader) more() error {
 	if err == nil && part.Err != "" {
 		return errors.New(part.Err)
 	}
-	r.rest, r.last = part.Bytes, part.Last
+	r.rest = part.Bytes
+	r.last = part.Last
 	r.offset += int64(len(part.Bytes))
 	r.received.Store(r.offset)
 	if len(part.Bytes) > 0 || part.Last {

@@ -84,29 +84,29 @@ func NewMemory(c MemoryConfig) *Memory {
 	return &Memory{MemoryConfig: c}
 }
 
-// Maintain is called at every beat.
-func (sr *Memory) Maintain(r *Replica) {
+// Maintain is called at every tick.
+func (mem *Memory) Maintain(r *Replica) {
 	if r.group.Raft.Cold() {
 		return
 	}
 	if r.group.Raft.Dormant() != nil {
-		r.group.Background.StartUnlessRunning(&r.dormancy.running, func() { sr.wake(r) })
+		r.group.Background.StartUnlessRunning(&r.dormancy.running, func() { mem.wake(r) })
 		return
 	}
 	placed := r.group.Placement()
-	if placed.Dividing() && sr.outgrows(r, *placed.Change.Child) {
-		r.group.Background.StartUnlessRunning(&r.dormancy.running, func() { sr.abort(r, placed.Change) })
+	if placed.Dividing() && mem.outgrows(r, *placed.Change.Child) {
+		r.group.Background.StartUnlessRunning(&r.dormancy.running, func() { mem.abort(r, placed.Change) })
 	}
 }
 
 // free returns how many more logical bytes the node has room for, if it drops its replica of a group.
-func (sr *Memory) free(without uint64) int64 {
-	room := sr.Map().RoomOf(sr.Self)
+func (mem *Memory) free(without uint64) int64 {
+	room := mem.Map().RoomOf(mem.Self)
 	if room == 0 {
 		return placement.MaxCapacity
 	}
 	free := room + room/roomMarginShare
-	for _, r := range sr.Replicas() {
+	for _, r := range mem.Replicas() {
 		if r.group.ID != without {
 			free -= r.group.FSM.Stats().Bytes
 		}
@@ -115,47 +115,47 @@ func (sr *Memory) free(without uint64) int64 {
 }
 
 // outgrows reports whether the node holds the child of a group in memory, and has no room for that any more.
-func (sr *Memory) outgrows(parent *Replica, child placement.Child) bool {
-	m := sr.Map()
-	if !compat.At(m.FeatureLevel).Compact || !m.Settings.Automatic || loadsNoSeed(child, sr.Self) {
+func (mem *Memory) outgrows(parent *Replica, child placement.Child) bool {
+	m := mem.Map()
+	if !compat.At(m.FeatureLevel).Compact || !m.Settings.Automatic || loadsNoSeed(child, mem.Self) {
 		return false
 	}
-	holds := slices.ContainsFunc(child.Replicas, func(r placement.Replica) bool { return r.Node == sr.Self })
-	return holds && sr.free(child.Group) < parent.group.FSM.Stats().Bytes
+	holds := slices.ContainsFunc(child.Replicas, func(r placement.Replica) bool { return r.Node == mem.Self })
+	return holds && mem.free(child.Group) < parent.group.FSM.Stats().Bytes
 }
 
-func (sr *Memory) abort(r *Replica, c *placement.Change) {
+func (mem *Memory) abort(r *Replica, c *placement.Change) {
 	ctx, cancel := context.WithTimeout(r.group.Context, consensus.WriteTimeout)
 	defer cancel()
-	err := r.group.Meta.EndChange(ctx, meta.ChangeEnd{Group: r.group.ID, ID: c.ID, Why: sr.Self + " has no room for the new group any more"})
+	err := r.group.Meta.EndChange(ctx, meta.ChangeEnd{Group: r.group.ID, ID: c.ID, Why: mem.Self + " has no room for the new group any more"})
 	if err != nil {
 		r.group.Log.Debug("the split cannot be aborted now", "err", err)
 	}
 }
 
 // wake does the next step for a dormant replica.
-func (sr *Memory) wake(r *Replica) {
+func (mem *Memory) wake(r *Replica) {
 	ctx, cancel := context.WithTimeout(r.group.Context, consensus.WriteTimeout)
 	defer cancel()
 	if r.group.Raft.LeadsDormant() {
 		r.handOverToAwake(ctx)
 	}
 	d := &r.dormancy
-	placed, published := sr.Map().Group(r.group.ID)
+	placed, published := mem.Map().Group(r.group.ID)
 	if !published || d.led.IsZero() {
 		d.led = time.Now()
 		d.warned = d.led
 	}
-	if !published || time.Since(d.asked) < wakePause || !sr.othersHaveShed(r) {
+	if !published || time.Since(d.asked) < wakePause || !mem.othersHaveShed(r) {
 		return
 	}
 	d.asked = time.Now()
 	if hasLent(r.group.Raft.Dormant()) {
-		sr.reclaim(r)
+		mem.reclaim(r)
 		return
 	}
-	free := sr.free(r.group.ID)
-	answer := sr.askLeader(ctx, r, placed, free)
+	free := mem.free(r.group.ID)
+	answer := mem.askLeader(ctx, r, placed, free)
 	if answer.Leads {
 		d.led = time.Now()
 	}
@@ -163,10 +163,10 @@ func (sr *Memory) wake(r *Replica) {
 	if seed == nil || answer.Fits {
 		return
 	}
-	switch lender := sr.lenderFor(r, time.Since(d.led), seed.Bytes-free); {
+	switch lender := mem.lenderFor(r, time.Since(d.led), seed.Bytes-free); {
 	case time.Since(d.led) > leaderTimeout && seed.Bytes <= free:
 		r.group.Log.Info("no replica with the records answers, so this one loads them from its disk")
-		group.LogStep(r.group.Log, "load", sr.Self)
+		group.LogStep(r.group.Log, "load", mem.Self)
 		r.loadSeed()
 	case lender != nil:
 		lender.lendMemory(ctx)
@@ -177,12 +177,12 @@ func (sr *Memory) wake(r *Replica) {
 }
 
 // askLeader asks for a snapshot. Until the halves have divided their limit, it only asks whether there is a leader.
-func (sr *Memory) askLeader(ctx context.Context, r *Replica, placed placement.Group, free int64) (answer WakeAnswer) {
+func (mem *Memory) askLeader(ctx context.Context, r *Replica, placed placement.Group, free int64) (answer WakeAnswer) {
 	leader := r.group.Raft.Leader()
-	if leader == "" || leader == sr.Self {
+	if leader == "" || leader == mem.Self {
 		return answer
 	}
-	call := WakeCall{Group: r.group.ID, Node: sr.Self}
+	call := WakeCall{Group: r.group.ID, Node: mem.Self}
 	if !placed.Undivided {
 		call.Free = free
 		r.group.Raft.AcceptSnapshots()
@@ -195,8 +195,8 @@ func (sr *Memory) askLeader(ctx context.Context, r *Replica, placed placement.Gr
 }
 
 // othersHaveShed reports whether the node's other replicas hold only their own records, also in the snapshots that a restart would load.
-func (sr *Memory) othersHaveShed(dormant *Replica) bool {
-	return !slices.ContainsFunc(sr.Replicas(), func(r *Replica) bool {
+func (mem *Memory) othersHaveShed(dormant *Replica) bool {
+	return !slices.ContainsFunc(mem.Replicas(), func(r *Replica) bool {
 		return r != dormant && r.group.Raft.Dormant() == nil && (!r.group.Raft.CaughtUp() || r.holdsOthersRecords())
 	})
 }

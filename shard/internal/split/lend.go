@@ -23,18 +23,18 @@ import (
 const lendTurn = 5 * time.Minute
 
 // lenderFor returns the replica that should lend its memory to a child that has had no leader for some time, or nil.
-func (sr *Memory) lenderFor(child *Replica, leaderless time.Duration, missing int64) *Replica {
+func (mem *Memory) lenderFor(child *Replica, leaderless time.Duration, missing int64) *Replica {
 	placed := child.group.Placement()
 	wait := leaderTimeout
 	for _, node := range placed.Warm() {
-		if node == sr.Self {
+		if node == mem.Self {
 			break
 		}
 		if child.group.Peers.Reachable(node) {
 			wait += lendTurn
 		}
 	}
-	parent := sr.awake(placed.Parent)
+	parent := mem.awake(placed.Parent)
 	if leaderless <= wait || parent == nil || parent.group.FSM.Stats().Bytes < missing {
 		return nil
 	}
@@ -42,8 +42,8 @@ func (sr *Memory) lenderFor(child *Replica, leaderless time.Duration, missing in
 }
 
 // awake returns the replica of a group here, unless it is dormant or not open.
-func (sr *Memory) awake(id uint64) *Replica {
-	for _, r := range sr.Replicas() {
+func (mem *Memory) awake(id uint64) *Replica {
+	for _, r := range mem.Replicas() {
 		if r.group.ID == id && r.group.Raft.Dormant() == nil {
 			return r
 		}
@@ -73,17 +73,17 @@ func (r *Replica) lendMemory(ctx context.Context) {
 func hasLent(d *consensus.Dormancy) bool { return d != nil && d.Copy == 0 }
 
 // reclaim wakes a replica that has lent its memory. The node's other replicas must hold only their own records.
-func (sr *Memory) reclaim(parent *Replica) {
+func (mem *Memory) reclaim(parent *Replica) {
 	needsMemory := func(child placement.Group) bool {
-		if child.Parent != parent.group.ID || !slices.Contains(child.Warm(), sr.Self) {
+		if child.Parent != parent.group.ID || !slices.Contains(child.Warm(), mem.Self) {
 			return false
 		}
-		r := sr.awake(child.ID)
+		r := mem.awake(child.ID)
 		return r == nil || r.holdsOthersRecords()
 	}
-	if slices.ContainsFunc(sr.Map().Groups, needsMemory) {
+	if slices.ContainsFunc(mem.Map().Groups, needsMemory) {
 		return
 	}
-	group.LogStep(parent.group.Log, "reclaim", sr.Self)
+	group.LogStep(parent.group.Log, "reclaim", mem.Self)
 	parent.loadSeed()
 }

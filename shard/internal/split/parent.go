@@ -94,119 +94,119 @@ func NewParent(g *group.Group, store *copies.Store) *Parent {
 }
 
 // Advance goes on with a split, or gives it up if it makes no progress.
-func (sp *Parent) Advance(ctx context.Context, placed placement.Group) {
+func (p *Parent) Advance(ctx context.Context, placed placement.Group) {
 	c := placed.Change
-	if sp.progress.change != c.ID {
-		sp.progress = progress{change: c.ID, since: time.Now()}
+	if p.progress.change != c.ID {
+		p.progress = progress{change: c.ID, since: time.Now()}
 	}
-	err := sp.divide(ctx, placed)
+	err := p.divide(ctx, placed)
 	if err == nil {
 		return
 	}
-	sp.log.Debug("the split has to wait", "err", err)
-	if errors.Is(err, errRestartSplit) || time.Since(sp.progress.since) > timing.ChangeTimeout && sp.fsm.Lineage().Split != c.ID {
-		sp.log.Info("the split was aborted", "child", c.Child.Group, "err", err)
-		if err := sp.end(ctx, meta.ChangeEnd{Group: sp.id, ID: c.ID, Why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
-			sp.log.Debug("the split cannot be aborted now", "err", err)
+	p.log.Debug("the split has to wait", "err", err)
+	if errors.Is(err, errRestartSplit) || time.Since(p.progress.since) > timing.ChangeTimeout && p.fsm.Lineage().Split != c.ID {
+		p.log.Info("the split was aborted", "child", c.Child.Group, "err", err)
+		if err := p.end(ctx, meta.ChangeEnd{Group: p.id, ID: c.ID, Why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
+			p.log.Debug("the split cannot be aborted now", "err", err)
 		}
 	}
 }
 
 // divide goes on with a split until it has to wait.
-func (sp *Parent) divide(ctx context.Context, placed placement.Group) error {
+func (p *Parent) divide(ctx context.Context, placed placement.Group) error {
 	c := placed.Change
-	if sp.fsm.Lineage().Split == c.ID {
-		return sp.handOverSlots(ctx, c, nil, time.Now())
+	if p.fsm.Lineage().Split == c.ID {
+		return p.handOverSlots(ctx, c, nil, time.Now())
 	}
-	if sp.copied.change != c.ID {
-		sp.copied = parentCopy{change: c.ID}
+	if p.copied.change != c.ID {
+		p.copied = parentCopy{change: c.ID}
 	}
-	child := sp.askChild(ctx, c)
+	child := p.askChild(ctx, c)
 	for _, r := range child {
 		if r.Quarantine != "" {
 			return fmt.Errorf("%w: the new replica on %s is in quarantine: %s", errRestartSplit, r.node, r.Quarantine)
 		}
 	}
 	if child.incomplete() {
-		return sp.seedChild(ctx, c, child)
+		return p.seedChild(ctx, c, child)
 	}
 	leader := child.leader()
 	if leader == nil {
 		return errors.New("the new group has no leader yet")
 	}
-	if to := c.Child.Replicas[0].Node; leader.node != to && !sp.copied.led {
-		return sp.changeLeader(ctx, c, leader.node, to)
+	if to := c.Child.Replicas[0].Node; leader.node != to && !p.copied.led {
+		return p.changeLeader(ctx, c, leader.node, to)
 	}
-	if err := sp.sendEntries(ctx, c, leader, maxLag); err != nil {
+	if err := p.sendEntries(ctx, c, leader, maxLag); err != nil {
 		return err
 	}
-	group.LogStep(sp.log, "follow", leader.node)
-	if !sp.confirms(ctx, placed) {
+	group.LogStep(p.log, "follow", leader.node)
+	if !p.confirms(ctx, placed) {
 		return metagroup.ErrUnconfirmed
 	}
-	began, err := sp.releaseSlots(ctx, placed, leader)
+	began, err := p.releaseSlots(ctx, placed, leader)
 	if err != nil {
 		return err
 	}
-	group.LogStep(sp.log, "give away", leader.node)
-	return sp.handOverSlots(ctx, c, leader, began)
+	group.LogStep(p.log, "give away", leader.node)
+	return p.handOverSlots(ctx, c, leader, began)
 }
 
 // askChild asks the replicas of a new group how far they are.
-func (sp *Parent) askChild(ctx context.Context, c *placement.Change) childStatuses {
+func (p *Parent) askChild(ctx context.Context, c *placement.Change) childStatuses {
 	all := make(childStatuses, len(c.Child.Replicas))
 	for i, r := range c.Child.Replicas {
-		_ = sp.ask(ctx, r.Node, peercall.ParentEntries, &EntriesRequest{Group: c.Child.Group, Generation: c.ID}, &all[i]) // zero if there is no answer
+		_ = p.ask(ctx, r.Node, peercall.ParentEntries, &EntriesRequest{Group: c.Child.Group, Generation: c.ID}, &all[i]) // zero if there is no answer
 		all[i].node = r.Node
 	}
 	return all
 }
 
 // changeLeader asks the leader of the child to let the preferred replica lead. Later, the clients of the slots would have to wait for that.
-func (sp *Parent) changeLeader(ctx context.Context, c *placement.Change, from, to string) error {
-	sp.copied.led = true // also if it fails: the group can go on without
+func (p *Parent) changeLeader(ctx context.Context, c *placement.Change, from, to string) error {
+	p.copied.led = true // also if it fails: the group can go on without
 	q := EntriesRequest{Group: c.Child.Group, Generation: c.ID, Leader: to}
-	if err := sp.ask(ctx, from, peercall.ParentEntries, &q, new(ChildStatus)); err != nil {
+	if err := p.ask(ctx, from, peercall.ParentEntries, &q, new(ChildStatus)); err != nil {
 		return fmt.Errorf("the new group keeps its leader: %w", err)
 	}
-	group.LogStep(sp.log, "hand over", to)
+	group.LogStep(p.log, "hand over", to)
 	return errors.New("the new group has changed its leader")
 }
 
 // handOverSlots gives the child the last entries, and then the slots. If that takes too long, the parent gets them back. leader leads
 // the child, if that is known. Nobody has served the slots since began.
-func (sp *Parent) handOverSlots(ctx context.Context, c *placement.Change, leader *ChildStatus, began time.Time) error {
+func (p *Parent) handOverSlots(ctx context.Context, c *placement.Change, leader *ChildStatus, began time.Time) error {
 	limited, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
 	done := false
 	for try := 0; !done; try++ {
 		if leader == nil {
-			leader = sp.askChild(limited, c).leader()
+			leader = p.askChild(limited, c).leader()
 		}
 		if leader != nil {
-			done = sp.sendEntries(limited, c, leader, 0) == nil && leader.Done
+			done = p.sendEntries(limited, c, leader, 0) == nil && leader.Done
 			leader = nil // it may be another one by now
 		}
 		if !done && timing.Retries.Pause(limited, try) != nil {
-			sp.log.Info("the split was aborted: the new group does not answer", "child", c.Child.Group)
+			p.log.Info("the split was aborted: the new group does not answer", "child", c.Child.Group)
 			break
 		}
 	}
-	err := sp.end(ctx, meta.ChangeEnd{Group: sp.id, ID: c.ID, Done: done, At: sp.fsm.Lineage().Since, Why: "the new group does not answer"})
+	err := p.end(ctx, meta.ChangeEnd{Group: p.id, ID: c.ID, Done: done, At: p.fsm.Lineage().Since, Why: "the new group does not answer"})
 	if err == nil && done {
-		sp.log.Info("the group was divided", "child", c.Child.Group, "pause", time.Since(began))
-		group.LogStep(sp.log, "publish", c.Child.Replicas[0].Node)
+		p.log.Info("the group was divided", "child", c.Child.Group, "pause", time.Since(began))
+		group.LogStep(p.log, "publish", c.Child.Replicas[0].Node)
 	}
 	return err
 }
 
 // seedChild gives a copy of the state here to the replicas of the child that have none.
-func (sp *Parent) seedChild(ctx context.Context, c *placement.Change, child childStatuses) error {
-	if slices.ContainsFunc(child, func(h ChildStatus) bool { return h.Copy != 0 && h.Copy != sp.copied.id }) {
+func (p *Parent) seedChild(ctx context.Context, c *placement.Change, child childStatuses) error {
+	if slices.ContainsFunc(child, func(h ChildStatus) bool { return h.Copy != 0 && h.Copy != p.copied.id }) {
 		return errRestartSplit // some replicas have the copy of another leader
 	}
-	if sp.copied.id == 0 {
-		if err := sp.copyForChild(c); err != nil {
+	if p.copied.id == 0 {
+		if err := p.copyForChild(c); err != nil {
 			return err
 		}
 	}
@@ -214,16 +214,17 @@ func (sp *Parent) seedChild(ctx context.Context, c *placement.Change, child chil
 	for _, h := range child {
 		sent += h.Received
 	}
-	if sent > sp.copied.sent {
-		sp.copied.sent, sp.progress.since = sent, time.Now()
-		sp.replica.KeepAfter(sp.copied.index)
+	if sent > p.copied.sent {
+		p.copied.sent = sent
+		p.progress.since = time.Now()
+		p.replica.KeepAfter(p.copied.index)
 	}
 	for i, r := range c.Child.Replicas {
 		if child[i].Copy != 0 {
 			continue
 		}
 		var h ChildStatus
-		if err := sp.ask(ctx, r.Node, peercall.Seed, &sp.copied.SeedRequest, &h); err != nil {
+		if err := p.ask(ctx, r.Node, peercall.Seed, &p.copied.SeedRequest, &h); err != nil {
 			return fmt.Errorf("%s does not take its part of the new group: %w", r.Node, err)
 		}
 	}
@@ -232,38 +233,38 @@ func (sp *Parent) seedChild(ctx context.Context, c *placement.Change, child chil
 
 // copyForChild captures the state here, and writes it to disk. It waits for the end of a restore, because the copy lacks
 // the records that a restore is bringing. No other restore can begin during the split.
-func (sp *Parent) copyForChild(c *placement.Change) error {
-	if sp.current().Restoring != 0 || sp.fsm.Lineage().Coming != 0 {
+func (p *Parent) copyForChild(c *placement.Change) error {
+	if p.current().Restoring != 0 || p.fsm.Lineage().Coming != 0 {
 		return errors.New("a restore is under way")
 	}
 	id := rand.Uint64() | 1
-	state, index, first, err := sp.fsm.CaptureChild(c.ID, id)
+	state, index, first, err := p.fsm.CaptureChild(c.ID, id)
 	if err != nil {
 		return err
 	}
-	s := SeedRequest{Group: c.Child.Group, Generation: c.ID, Replicas: c.Child.Replicas, Index: first, Node: sp.self, Name: copies.SplitName(c.ID, id)}
+	s := SeedRequest{Group: c.Child.Group, Generation: c.ID, Replicas: c.Child.Replicas, Index: first, Node: p.self, Name: copies.SplitName(c.ID, id)}
 	s.Copy = id
-	s.Bytes = sp.fsm.Stats().Bytes
-	sp.replica.KeepAfter(index)
-	if err := sp.copyTo(s.Name, state); err != nil {
+	s.Bytes = p.fsm.Stats().Bytes
+	p.replica.KeepAfter(index)
+	if err := p.copyTo(s.Name, state); err != nil {
 		return err
 	}
-	sp.copied = parentCopy{change: c.ID, id: id, index: index, SeedRequest: s}
-	group.LogStep(sp.log, "copy", c.Child.Replicas[0].Node)
+	p.copied = parentCopy{change: c.ID, id: id, index: index, SeedRequest: s}
+	group.LogStep(p.log, "copy", c.Child.Replicas[0].Node)
 	return nil
 }
 
 // sendEntries sends the child the entries that it lacks. If most is not 0, it ends when there are at most so many, and no fewer than
 // before.
-func (sp *Parent) sendEntries(ctx context.Context, c *placement.Change, to *ChildStatus, most uint64) error {
+func (p *Parent) sendEntries(ctx context.Context, c *placement.Change, to *ChildStatus, most uint64) error {
 	for lag := uint64(math.MaxUint64); ctx.Err() == nil; {
 		if to.Done {
 			return nil
 		}
-		sp.replica.KeepAfter(to.From)
+		p.replica.KeepAfter(to.From)
 		var entry op.EntryBuilder
 		after := to.From
-		err := sp.replica.Entries(after, func(index uint64, command []byte) bool {
+		err := p.replica.Entries(after, func(index uint64, command []byte) bool {
 			entry.Add(group.Encode(op.Inherit{After: after, Index: index, Entry: command}))
 			after = index
 			return entry.Size() < maxEntryBytes
@@ -276,7 +277,7 @@ func (sp *Parent) sendEntries(ctx context.Context, c *placement.Change, to *Chil
 		}
 		q := EntriesRequest{Group: c.Child.Group, Generation: c.ID, Entry: entry.Build(0, nil)}
 		var next ChildStatus
-		if err := sp.ask(ctx, to.node, peercall.ParentEntries, &q, &next); err != nil {
+		if err := p.ask(ctx, to.node, peercall.ParentEntries, &q, &next); err != nil {
 			return err
 		}
 		if next.From == to.From && !next.Done {
@@ -285,7 +286,8 @@ func (sp *Parent) sendEntries(ctx context.Context, c *placement.Change, to *Chil
 		next.node = to.node
 		*to = next
 		before := lag
-		if lag = sp.replica.Applied() - to.From; lag <= most && lag >= before && !to.Done {
+		lag = p.replica.Applied() - to.From
+		if lag <= most && lag >= before && !to.Done {
 			return nil
 		}
 	}
@@ -293,22 +295,22 @@ func (sp *Parent) sendEntries(ctx context.Context, c *placement.Change, to *Chil
 }
 
 // releaseSlots takes the slots away from this group. It returns when that began.
-func (sp *Parent) releaseSlots(ctx context.Context, placed placement.Group, to *ChildStatus) (began time.Time, err error) {
+func (p *Parent) releaseSlots(ctx context.Context, placed placement.Group, to *ChildStatus) (began time.Time, err error) {
 	c := placed.Change.Child
 	split := op.Split{Change: placed.Change.ID, Child: c.Group}
 	for _, run := range c.Slots {
 		split.Slots = append(split.Slots, op.SlotRun(run))
 	}
-	hold := op.Hold{OnSlot: sp.current().Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
+	hold := op.Hold{OnSlot: p.current().Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
 	for range splitTries {
-		if res := sp.proposeAlone(ctx, hold); res.Err != nil {
+		if res := p.proposeAlone(ctx, hold); res.Err != nil {
 			return began, res.Err
 		}
-		if err := sp.sendEntries(ctx, placed.Change, to, maxLag); err != nil {
+		if err := p.sendEntries(ctx, placed.Change, to, maxLag); err != nil {
 			return began, err
 		}
 		began = time.Now()
-		res := sp.proposeAlone(ctx, split)
+		res := p.proposeAlone(ctx, split)
 		if res.Err != nil {
 			return began, res.Err
 		}

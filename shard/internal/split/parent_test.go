@@ -33,16 +33,16 @@ func TestASplitWithoutProgressIsGivenUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var ended []meta.ChangeEnd
-			sp := &Parent{fsm: raftfsm.New(raftfsm.Config{}), copied: parentCopy{change: 5, id: own}, progress: progress{change: 5, since: time.Now().Add(-test.age)}}
-			sp.log = slog.New(slog.DiscardHandler)
-			sp.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
-			sp.ask = func(_ context.Context, node string, kind peercall.Kind, _, a any) error {
+			p := &Parent{fsm: raftfsm.New(raftfsm.Config{}), copied: parentCopy{change: 5, id: own}, progress: progress{change: 5, since: time.Now().Add(-test.age)}}
+			p.log = slog.New(slog.DiscardHandler)
+			p.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
+			p.ask = func(_ context.Context, node string, kind peercall.Kind, _, a any) error {
 				if kind == peercall.ParentEntries {
 					*a.(*ChildStatus) = ChildStatus{Copy: test.copies[node[0]-'a']}
 				}
 				return nil
 			}
-			sp.Advance(t.Context(), placement.Group{ID: 1, Change: change})
+			p.Advance(t.Context(), placement.Group{ID: 1, Change: change})
 			if got := len(ended) == 1 && ended[0].ID == 5 && !ended[0].Done; got != test.ends || len(ended) > 1 {
 				t.Errorf("ended: %+v, want it given up: %t", ended, test.ends)
 			}
@@ -54,12 +54,12 @@ func TestASplitWithoutProgressIsGivenUp(t *testing.T) {
 func TestSlotsStayIfTheChildDoesNotAnswer(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var ended []meta.ChangeEnd
-		sp := &Parent{fsm: raftfsm.New(raftfsm.Config{})}
-		sp.log = slog.New(slog.DiscardHandler)
-		sp.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
-		sp.ask = func(context.Context, string, peercall.Kind, any, any) error { return op.ErrUnavailable }
+		p := &Parent{fsm: raftfsm.New(raftfsm.Config{})}
+		p.log = slog.New(slog.DiscardHandler)
+		p.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
+		p.ask = func(context.Context, string, peercall.Kind, any, any) error { return op.ErrUnavailable }
 		c := &placement.Change{ID: 5, Child: &placement.Child{Group: 2, Replicas: []placement.Replica{{Node: "a"}}}}
-		if err := sp.handOverSlots(t.Context(), c, nil, time.Now()); err != nil || len(ended) != 1 || ended[0].ID != 5 || ended[0].Done {
+		if err := p.handOverSlots(t.Context(), c, nil, time.Now()); err != nil || len(ended) != 1 || ended[0].ID != 5 || ended[0].Done {
 			t.Errorf("%v, ended: %+v, want it given up", err, ended)
 		}
 	})

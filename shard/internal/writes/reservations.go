@@ -66,7 +66,8 @@ func (w *Writer) reserve(ctx context.Context, from string, c ReservationCall) Re
 
 // proposeInOrder proposes a write once it is the first at its keys.
 func (w *Writer) proposeInOrder(req op.Request, reply op.Replier) {
-	id, passes := uint64(0), w.Group.Reservations.Empty()
+	id := uint64(0)
+	passes := w.Group.Reservations.Empty()
 	switch o := req.Op.(type) {
 	case op.Txn:
 		if len(o.Else) > 0 || slices.ContainsFunc(o.Then, func(part op.Op) bool { return !op.Has(part, op.ReadOnly) }) {
@@ -130,14 +131,16 @@ func (w *Writer) timeUntil(due int64) time.Duration {
 
 // queueWrite proposes a write behind the reservations of its keys.
 func (w *Writer) queueWrite(req op.Request, reply op.Replier) {
-	keys, size := hashKeys(w.Group.Hash.Keys(req.Op)), len(req.Raw)
+	keys := hashKeys(w.Group.Hash.Keys(req.Op))
+	size := len(req.Raw)
 	switch {
 	case !w.Group.Reservations.Reserved(keys):
 		w.Group.Propose(req.Op, req.Raw, reply)
 	case req.NoWait, !w.Group.Flusher.Reserve(size):
 		reply.Reply(op.Fail(errReserved()))
 	default:
-		raw, marks := bytes.Clone(req.Raw), w.Group.AppendMarks([]byte{}, req.Op)
+		raw := bytes.Clone(req.Raw)
+		marks := w.Group.AppendMarks([]byte{}, req.Op)
 		due := w.Group.DueTime(req.Op)
 		w.Group.Reservations.Queue(keys, func() {
 			w.Group.Flusher.Unreserve(size)

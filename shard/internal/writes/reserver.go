@@ -53,8 +53,8 @@ func (r *Reserver) Release(group, id uint64) {
 
 // ask sends a call to the named node, or else to the leader. The answer is empty if there is none.
 func (r *Reserver) ask(ctx context.Context, named string, c ReservationCall) (a ReservationAnswer) {
-	known, reign := r.Leaders.Of(c.Group)
-	ctx, cancel := routing.WhileLeader(ctx, reign)
+	known, leadership := r.Leaders.Of(c.Group)
+	ctx, cancel := routing.WhileLeader(ctx, leadership)
 	defer cancel()
 	leader := cmp.Or(named, known)
 	if leader == r.Self {

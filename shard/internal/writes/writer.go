@@ -55,7 +55,7 @@ func (w *Writer) Write(req op.Request, reply op.Replier) {
 	}
 	isFirst := !w.written.Load() && !w.written.Swap(true)
 	if isFirst && w.Group.FSM.Lineage().Follows == 0 {
-		w.Configure() // the first write of a new cluster may come before the first beat
+		w.Configure() // the first write of a new cluster may come before the first tick
 	}
 	if w.Group.UsesLeases() {
 		w.Group.Raft.KeepLeases() // a read often follows
@@ -111,7 +111,8 @@ func (b brokenLockReply) Reply(res op.Result) {
 		}
 		b.Replier.Reply(res)
 	}
-	if !b.group.Background.Start(note) {
+	started := b.group.Background.Start(note)
+	if !started {
 		b.Replier.Reply(res) // the node is stopping
 	}
 }
