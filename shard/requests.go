@@ -9,6 +9,8 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/reads"
 )
 
+// This file has the ways in which fronts save round trips, beside Serve. See docs/decisions/0090-order-of-pipelines.md.
+
 // LookUp answers the reads in asked, in order. It stops at the first that cannot be answered at
 // once, or when answer returns false because there is no more room. It returns how many it has
 // answered. Pass the others to Serve. answer must not block, and must not keep memory of res.
@@ -69,3 +71,23 @@ const (
 	// MaxWaitingCalls come on top of MaxCalls. They wait for a change, or for their turn at a front.
 	MaxWaitingCalls = reads.MaxWaits + maxFrontCalls
 )
+
+// Leads reports whether this node leads a group.
+func (n *Node) Leads(group uint64) bool {
+	g := n.replicas.Group(group)
+	return g != nil && g.Raft.Leads()
+}
+
+// BeforeCommit asks for a group commit, and calls write right before it. The writes that it starts are part of that commit. write must not
+// block.
+func (n *Node) BeforeCommit(write func()) { n.flusher.Defer(write) }
+
+// WatchKey notices the writes of a key at this node's replica. It returns nil if there is none.
+func (n *Node) WatchKey(key []byte) op.KeyWatch {
+	m := n.cluster.Map()
+	g := n.replicas.Group(m.GroupOf(m.SlotOf(key)))
+	if g == nil || !g.Raft.CaughtUp() {
+		return nil
+	}
+	return g.FSM.WatchKey(key)
+}

@@ -15,7 +15,7 @@ import (
 
 // This file decides who serves a request, by the class of its operation:
 //
-//   - A read goes to group.read, a write to group.write, if this node has a replica of the group.
+//   - A read goes to package reads, a write to package writes, if this node has a replica of the group.
 //   - A transaction over several groups goes to a coordinator.
 //   - A cluster operation goes to the meta group's leader, or to all nodes.
 //

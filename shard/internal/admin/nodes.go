@@ -9,7 +9,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
-// setNode changes what a node is to the cluster. A node can only leave if the others can take its replicas.
+// setNode changes a node's state in the cluster map. A node can only leave if the others can take its replicas.
 func (a *Server) setNode(ctx context.Context, o op.SetNode) op.Result {
 	if _, known := a.Map().Node(o.Node); !known {
 		return op.Fail(op.Invalid("node", "%.100q is not in the cluster", o.Node))
@@ -32,7 +32,7 @@ func (a *Server) setNode(ctx context.Context, o op.SetNode) op.Result {
 	return a.changeEverywhere(ctx, meta.Command{State: &meta.NodeState{Node: o.Node, State: o.State}})
 }
 
-// recoverGroup lets a group go on from its replica on one node, if the group has no majority.
+// recoverGroup lets a group continue from its replica on one node, if the group has no majority.
 func (a *Server) recoverGroup(ctx context.Context, o op.Recover) op.Result {
 	placed, known := a.Map().Group(o.Group)
 	if !known {

@@ -43,7 +43,7 @@ func (a *Server) changeEverywhere(ctx context.Context, c meta.Command) op.Result
 	return p.OpResult()
 }
 
-// changeAtFastNodes is spread for a change that revokes no right.
+// changeAtFastNodes is changeEverywhere for a change that revokes no right.
 func (a *Server) changeAtFastNodes(ctx context.Context, c meta.Command) op.Result {
 	p := a.ChangeMap(ctx, c)
 	if p.Err() == nil {

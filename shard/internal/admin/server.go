@@ -25,14 +25,6 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
 
-// This file serves cluster operations. Most of them become a command for the meta group. Those for users, certificates, hot keys and
-// upgrades are here too. Backups and restores have their own files.
-//
-//   - At most maxClusterOps run at once, each with a deadline. Those that a client needs to connect never wait for them.
-//   - spread.go decides for which nodes a change waits.
-//
-// See docs/decisions/0046-members.md and docs/decisions/0035-feature-levels.md.
-
 // maxClusterOps is how many cluster operations a node handles at the same time.
 const maxClusterOps = 32
 

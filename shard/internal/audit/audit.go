@@ -18,15 +18,13 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
-// Replicas of a group compare the digests of their states. If one differs, it goes into quarantine. Readers compare theirs with
-// those of the voters. Nobody asks readers, so they cannot outvote a voter.
-// See docs/decisions/0005-snapshots-and-digests.md.
-
+// Question asks a replica for its digest at an index.
 type Question struct {
 	Group uint64 `codec:"group"`
 	Index uint64 `codec:"index"`
 }
 
+// Answer has that digest.
 type Answer struct {
 	Known  bool   `codec:"known"` // whether the index is applied and still remembered
 	Digest uint64 `codec:"digest"`
@@ -105,6 +103,7 @@ func New(g *group.Group, pending *Replays) *Auditor {
 // Start lets the auditor compare digests, once Raft runs.
 func (au *Auditor) Start(r *consensus.Replica) { au.replica.Store(r) }
 
+// Agreed returns the last index at which all warm replicas had the same digest.
 func (au *Auditor) Agreed() uint64 { return au.agreed.Load() }
 
 // Approve compares digests at once if the group has cold replicas. See tiebreak.go.

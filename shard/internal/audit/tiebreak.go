@@ -13,7 +13,7 @@ type party struct {
 	doubtful bool // its snapshot may have the fault
 }
 
-// tieStep is what a party does next.
+// tieStep is the next action of a party.
 type tieStep int
 
 const (

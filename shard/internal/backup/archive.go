@@ -79,6 +79,7 @@ func (ar *Archive) Call(ctx context.Context, node string, request []byte) ([]byt
 	return ar.Peers.Call(ctx, node, append([]byte{byte(peercall.Archive)}, request...))
 }
 
+// HandleCall answers the call of another node's archiver.
 func (ar *Archive) HandleCall(ctx context.Context, request []byte) ([]byte, error) {
 	if ar.Archiver == nil {
 		return nil, errNoArchiver
@@ -89,6 +90,7 @@ func (ar *Archive) HandleCall(ctx context.Context, request []byte) ([]byte, erro
 // active reports whether the node has an archive now.
 func (ar *Archive) active() bool { return ar.Archiver != nil && ar.Archiver.Active() }
 
+// NoteMap tells the archiver that the cluster map has changed.
 func (ar *Archive) NoteMap() {
 	if ar.Archiver != nil {
 		ar.Archiver.NoteMap()
@@ -151,6 +153,7 @@ func (ar *Archive) pointBefore(ctx context.Context, reason string) {
 	}
 }
 
+// PointBeforeFlush adds a restore point, if the node has an archive.
 func (ar *Archive) PointBeforeFlush(ctx context.Context, o op.BeginFlush) {
 	reason := op.PointFlush
 	if strings.HasSuffix(o.Command, op.AtOneMaster) {

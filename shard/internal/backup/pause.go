@@ -12,7 +12,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/group"
 )
 
-// This file has what the leader of a group does for a backup. save.go has the steps in their order.
+// This file pauses the writes of a group for a backup. save.go has the steps in their order.
 
 // Preempt ends a pause for a handover, and allows no other one until unlock. The backup tries again.
 func (s *Source) Preempt() (unlock func(), locked bool) {

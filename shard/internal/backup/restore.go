@@ -26,12 +26,12 @@ import (
 //  4. The cluster map says that the restore is done. Only this counts.
 //  5. The leader of each group finds that in the map. Then the group serves the new records.
 //
-// If the client or the node dies, the map says that the restore is given up, and the groups drop the records. See
+// If the client or the node dies, the map says that the restore is aborted, and the groups drop the records. See
 // docs/decisions/0047-backups.md.
 
 const (
 	// restoreTimeout is how long the records of a restore may fail to come, and suspendTimeout how long a group serves nobody.
-	// Then the restore is given up.
+	// Then the restore is aborted.
 	restoreTimeout = 2 * time.Minute
 	suspendTimeout = 5 * time.Second
 	// holdTime is how long transactions wait at most if this node dies meanwhile, in ms.

@@ -32,7 +32,7 @@ import (
 //
 // A restore point of the archive takes the same steps, but each leader only marks its index.
 
-// step is what a leader is asked to do.
+// step is one step of a backup at a leader.
 type step int
 
 const (
@@ -174,7 +174,7 @@ func (co *Coordinator) atOneInstant(ctx context.Context, m placement.Map, groups
 // stepAll takes a step in all groups at once, and returns the first error.
 func (co *Coordinator) stepAll(ctx context.Context, groups []*groupBackup, step step) *op.Error {
 	timeout := pauseLimit
-	if step != backupPause && step != backupDiscard { // the others also ask a majority, while writes go on
+	if step != backupPause && step != backupDiscard { // the others also ask a majority, while writes continue
 		timeout += consensus.ReadTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

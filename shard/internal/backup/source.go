@@ -28,7 +28,7 @@ func NewSource(g *group.Group, store *copies.Store) *Source {
 	return &Source{group: g, copies: store}
 }
 
-// HandleStep does what another node asks for its backup.
+// HandleStep takes one step for the coordinator of a backup.
 func (co *Coordinator) HandleStep(ctx context.Context, c Call) (a Answer) {
 	var err error
 	switch s := co.Source(c.Group); {

@@ -20,8 +20,6 @@ import (
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
-// A copy is a captured state on a node's disk. A backup or a new group reads it while it is written.
-
 const (
 	// partSize is the length of the longest part of a copy that is read at once. Longer ones would keep a processor busy for
 	// milliseconds, here and where the part is compressed, and writes would wait.
@@ -166,6 +164,7 @@ func (s *Store) Read(ctx context.Context, o op.ReadSaved) Part {
 	}
 }
 
+// Result returns the part as the answer to op.ReadSaved.
 func (p Part) Result() op.Result {
 	if p.Err != "" {
 		return op.Fail(op.Invalid("name", "cannot be read: %s", p.Err))

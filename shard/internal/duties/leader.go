@@ -98,7 +98,7 @@ func (d *Leader) isUnreachable(source op.DeliverySource) bool {
 	})
 }
 
-// endSplit tells this group what has become of the slots that a split has taken away.
+// endSplit tells this group whether the child of its last split has got the slots.
 func (d *Leader) endSplit() {
 	if end, known := group.EndOfSplit(d.group.FSM.Lineage(), d.group.Map(), d.group.ID); known {
 		d.group.ProposeStep(end)

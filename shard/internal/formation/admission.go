@@ -21,7 +21,7 @@ import (
 // A node joins a cluster by asking any of its nodes. The meta group adds it to the cluster map, and its leader sends the
 // node everything else.
 
-// JoinRequest is what a node tells of itself when it wants to join. The handshake has its id and incarnation.
+// JoinRequest describes a node that wants to join. The handshake has its id and incarnation.
 type JoinRequest struct {
 	Native   string   `codec:"native"`
 	Peer     string   `codec:"peer"`
@@ -38,7 +38,7 @@ type JoinRequest struct {
 // Features is shard.Features. The names of its fields are part of the wire format.
 type Features struct{ Oldest, Newest uint64 }
 
-// JoinResponse is the answer.
+// JoinResponse admits a node, or says why not.
 type JoinResponse struct {
 	Refusal string            `codec:"refusal"` // why the node can never join as it is; "" if it can
 	Busy    string            `codec:"busy"`    // why it cannot join now

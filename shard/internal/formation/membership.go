@@ -37,7 +37,7 @@ func NewMembership(c MembershipConfig) *Membership {
 	return &Membership{MembershipConfig: c}
 }
 
-// facts returns those that need neither the disk nor the network.
+// facts returns the facts that need neither the disk nor the network.
 func (ms *Membership) facts() Facts {
 	f := Facts{Flags: ms.Flags, SawCluster: ms.sawCluster.Load(), Claimant: ms.Claimant()}
 	f.Flags.Restore = ms.wantsRestore()
@@ -83,6 +83,7 @@ func (ms *Membership) learn(addresses map[string]string) {
 	}
 }
 
+// Address returns where a member listens, or "".
 func (ms *Membership) Address(node string) string {
 	return ms.book.Address(node, *ms.Map(), ms.Flags)
 }

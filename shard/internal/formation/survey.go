@@ -28,8 +28,8 @@ type survey struct {
 	introduced   storage.Identity // as the network has it
 	answers      []Answer
 	refusedSince map[Refusal]time.Time // of the refusals in answers
-	reported     map[string]bool       // the nodes that have said what they have seen of the replicas here
-	seenProgress []witness.Progress    // what they have said
+	reported     map[string]bool       // the nodes that have reported the progress of the replicas here
+	seenProgress []witness.Progress    // their reports
 }
 
 // neighboursOf returns the other members whose answers a node needs.
@@ -44,7 +44,7 @@ func neighboursOf(disk Disk) []string {
 	})
 }
 
-// isComplete reports whether all neighbours are connected, and have testified.
+// isComplete reports whether all neighbours are connected, and have reported.
 func (s *survey) isComplete(disk Disk) bool {
 	return !slices.ContainsFunc(neighboursOf(disk), func(id string) bool { return !s.peers.Reachable(id) || !s.reported[id] })
 }

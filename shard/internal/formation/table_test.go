@@ -157,7 +157,7 @@ func round(f Facts, book *AddressBook, network map[string]Facts) (answers []Answ
 	return answers
 }
 
-// check runs the start as package shard does, and returns the first broken rule.
+// check runs the start as the Starter does, and returns the first broken rule.
 func (s situation) check() string {
 	f := Facts{Flags: s.flags(), Disk: s.disk()}
 	var book AddressBook

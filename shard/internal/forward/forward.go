@@ -12,15 +12,6 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
 
-// This file forwards requests to other nodes, and serves those that they forward. Writes for one group that arrive together share one
-// call, a write batch. So a write needs no goroutine and no timer at either node.
-//
-//   - A forwarded request is never forwarded again.
-//   - A write without an answer has an unknown outcome, unless it was certainly not delivered.
-//   - At most MaxCalls calls are served at once. Reads that wait for a change have a bound of their own.
-//
-// See docs/decisions/0090-order-of-pipelines.md.
-
 // Config has the dependencies of [New].
 type Config struct {
 	Context    context.Context // ends with the node
@@ -55,7 +46,7 @@ const (
 	leaderTimeout = 2 * time.Second
 )
 
-// Forward is [Node.Forward].
+// Forward implements shard.Node.Forward.
 func (f *Forwarder) Forward(ctx context.Context, node string, req op.Request) op.Result {
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout(req))
 	defer cancel()

@@ -3,7 +3,7 @@ package group
 import "github.com/ringraft/ringraft/op"
 
 // LogTime returns the log time for a new entry, from the cluster time. A leader before this one may have been ahead of it. Then
-// the group's time goes on from there at half speed, until this node's clock has caught up. If it stood still, the locks of
+// the group's time continues from there at half speed, until this node's clock has caught up. If it stood still, the locks of
 // dead holders would last until then.
 func (g *Group) LogTime() int64 {
 	g.TimeSource.Settle(g.Context)
@@ -25,6 +25,7 @@ func (g *Group) LogTime() int64 {
 // moment is when a node's clock showed one time, and the time of a group was another one.
 type moment struct{ clock, time int64 }
 
+// LogOffset returns by how many ms the log time is ahead of the group time.
 func (g *Group) LogOffset() int64 {
 	_, clock := g.FSM.Clock()
 	return clock.LogOffset

@@ -47,7 +47,7 @@ func (g *Group) UsesLeases() bool {
 	return compat.At(m.FeatureLevel).ReadLeases && m.Settings.NoLeases != 1
 }
 
-// EndOfSplit returns what has become of the slots that the last split of a group has taken away. The cluster map says so, once
+// EndOfSplit returns the outcome of a group's last split. The cluster map says so, once
 // it no longer has the change.
 func EndOfSplit(line raftfsm.Lineage, m *placement.Map, group uint64) (end op.EndSplit, known bool) {
 	placed, _ := m.Group(group)

@@ -102,6 +102,7 @@ func (g *Group) firstEntry() []byte {
 	return first.Build(g.LogTime(), nil)
 }
 
+// EmptyEntry returns an entry that only advances the time.
 func (g *Group) EmptyEntry() []byte {
 	return new(op.EntryBuilder).Build(g.LogTime(), nil)
 }

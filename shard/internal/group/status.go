@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/health"
 )
 
+// ReplicaStatus returns Raft's part of a replica's status.
 func ReplicaStatus(group uint64, r consensus.Status) op.ReplicaStatus {
 	s := op.ReplicaStatus{Group: group, Role: r.Role, Term: r.Term, Commit: r.Commit, Applied: r.Applied, Voters: r.Voters, SnapshotDamaged: r.SnapshotDamaged}
 	s.Stalled = r.Stalled

@@ -64,6 +64,7 @@ func (c *StopCheck) HasStopRequest() bool {
 	return time.Since(c.requested) < stopRequestAge
 }
 
+// NoteStopRequest notes that the node will stop as soon as it may.
 func (c *StopCheck) NoteStopRequest() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,6 +75,7 @@ func (c *StopCheck) NoteStopRequest() {
 	c.requested = time.Now()
 }
 
+// IsShutdown reports whether all nodes that answer have been waiting to stop for shutdownTime.
 func (c *StopCheck) IsShutdown() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,14 +9,6 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
-// This file has a node's periodic work. A group's leader removes expired records, puts back undelivered elements, and finishes
-// abandoned transactions.
-//
-//   - Replicated state changes only through the log, so all replicas do the same.
-//   - The loop never waits for another node. Such work runs in the background, once at a time per kind and group.
-//
-// See docs/decisions/0011-cross-group-transactions.md and docs/decisions/0072-deliveries.md.
-
 const (
 	// balanceTicks and auditTicks are how many ticks pass between checks for a better leader, and
 	// between comparisons of digests: about a second, and two.

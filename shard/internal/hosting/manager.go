@@ -32,8 +32,6 @@ import (
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
-// This file opens and closes the replicas of a node, as the cluster map says.
-
 // assignment is a replica that the cluster map gives to this node.
 type assignment struct {
 	member  placement.Replica
@@ -153,7 +151,7 @@ func (mg *Manager) Follow(m placement.Map) error {
 			continue
 		}
 		if _, child := m.Child(id); child {
-			continue // it has no state yet, see seed
+			continue // it has no state yet, see package split
 		}
 		if err := open(id); err != nil {
 			return err
@@ -269,6 +267,7 @@ func (mg *Manager) restartLocked(r *Replica) {
 	mg.Table.Promote(*mg.Map()) // the map may have changed meanwhile
 }
 
+// Status describes this node's replica of a group, also one that does not run.
 func (mg *Manager) Status(id uint64) op.ReplicaStatus {
 	if r := mg.Table.Member(id); r != nil {
 		s := r.Status()

@@ -97,7 +97,7 @@ func (mg *Manager) HasLostWrites() bool {
 }
 
 // If the setting durability is not disk, a replica can lose writes that it has acknowledged. It never votes again, and is replaced.
-// If a group has lost its majority that way, a person lets it go on from the replica with the most writes.
+// If a group has lost its majority that way, a person lets it continue from the replica with the most writes.
 // See docs/decisions/0016-log.md.
 
 // InspectAllOutdated must run before other nodes can ask for the status. Until then, the status shows outdated replicas as empty.

@@ -21,7 +21,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
-// progress is what a leader remembers of a change.
+// progress is the last step of a change at this leader.
 type progress struct {
 	change uint64
 	last   step
@@ -66,7 +66,7 @@ func New(g *group.Group, h *duties.Handover, advanceSplit func(context.Context, 
 	}
 }
 
-// Check goes on with the change of the group, if there is one.
+// Check continues the change of the group, if there is one.
 func (mc *Changer) Check() {
 	if !mc.replica.Leads() || !compat.At(mc.current().FeatureLevel).Elastic {
 		return

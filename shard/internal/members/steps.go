@@ -7,10 +7,7 @@ import (
 	"github.com/ringraft/ringraft/shard/consensus"
 )
 
-// The leader of a group carries out the change that the cluster map has for it. It compares the change with Raft's
-// configuration, and does the one thing that comes next. No list of steps is stored, so the next leader can go on.
-
-// step is what comes next.
+// step is one change of Raft's configuration, or the wait for one.
 type step struct {
 	do      stepKind
 	replica placement.Replica
@@ -33,7 +30,7 @@ var stepNames = [...]string{
 }
 
 // difference returns a replica that a group should get, and one that it should lose. Both can be nil. Beside the group's change,
-// these are what a change has left that was given up halfway. A reader with a vote is one that the group should lose: it comes
+// these are the remains of a change that was aborted halfway. A reader with a vote is one that the group should lose: it comes
 // back without.
 //
 // A node never has two replicas of a group. So one that is left on the node of add goes first. As this must wait while the
@@ -84,7 +81,7 @@ func IsReader(g placement.Group, r placement.Replica) bool {
 	return slices.Contains(g.Readers, r)
 }
 
-// nextStep returns what to do next so that a group gets the replica add and loses drop. caughtUp tells whether add has caught up,
+// nextStep returns the next step by which a group gets the replica add and loses drop. caughtUp tells whether add has caught up,
 // and alive whether drop can still vote.
 //
 // A living replica goes after its successor has a vote, a dead one before: otherwise the group could lose its majority.

@@ -27,7 +27,7 @@ func (m *Replica) Change(ctx context.Context, c meta.Command) meta.Result {
 	return m.Peers.Change(ctx, leader, peercall.Propose, c)
 }
 
-// ChangeRepeatedly is change, but tries again while the meta group has no leader, or the leader does not answer. So the change may
+// ChangeRepeatedly is Change, but tries again while the meta group has no leader, or the leader does not answer. So the change may
 // be made twice, unless it adds a secret.
 func (m *Replica) ChangeRepeatedly(ctx context.Context, c meta.Command) meta.Result {
 	return repeatChange(ctx, c, m.Change)
@@ -97,10 +97,11 @@ func (m *Replica) EndChange(ctx context.Context, c meta.ChangeEnd) error {
 	return asError(m.ChangeRepeatedly(ctx, meta.Command{End: &c, Why: c.Why}).Err())
 }
 
+// ErrUnconfirmed stops a step for which ConfirmsGroup has returned false.
 var ErrUnconfirmed = errors.New("the meta group does not confirm that the change is still wanted")
 
 // ConfirmsGroup asks the meta leader whether the newest map says the same of a group. Before each change of the voters, that
-// keeps a leader with an old map from undoing what others have done since.
+// keeps a leader with an old map from undoing later changes.
 func (m *Replica) ConfirmsGroup(ctx context.Context, placed placement.Group) bool {
 	leader := m.Raft.Leader()
 	if leader == m.Self.ID {
@@ -110,7 +111,7 @@ func (m *Replica) ConfirmsGroup(ctx context.Context, placed placement.Group) boo
 	return leader != "" && m.Peers.Ask(ctx, leader, peercall.GroupEntry, placed.ID, &now) == nil && now.Same(placed)
 }
 
-// LatestGroup returns what the newest map says of a group, if this node leads the meta group.
+// LatestGroup returns a group's entry in the newest map, if this node leads the meta group.
 func (m *Replica) LatestGroup(ctx context.Context, id uint64) (g placement.Group) {
 	ctx, cancel := context.WithTimeout(ctx, consensus.ReadTimeout)
 	defer cancel()

@@ -85,7 +85,7 @@ func (m *Master) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
 	return g.Statuses(ctx, nodes)
 }
 
-// Candidates returns those that have answered since this node's start, by id.
+// Candidates returns the candidates that have answered since this node's start, by id.
 func (m *Master) Candidates() (all []Candidate) {
 	known := *m.known.Load()
 	for _, id := range slices.Sorted(maps.Keys(known)) {

@@ -16,18 +16,18 @@ import (
 
 // The leader of the meta group decides which groups get other replicas, and who votes in the meta group.
 
-// management is what that leader remembers. Only manage uses it, but for running and silent.told.
+// management is the state of that leader's planning. Only Manage uses it, except for running and silent.published.
 type management struct {
 	running   atomic.Bool
 	surveyed  time.Time        // when this leader has last asked all nodes
-	report    placement.Report // what they answered
+	report    placement.Report // their answers
 	silent    silentNodes      // that it does not reach
 	evened    atomic.Uint64    // the newest generation of replicas with which this node has seen even leaders
 	cooled    bool             // this leader has made replicas cold since, which changes the preferred leaders
 	inspected uint64           // the epoch of the last map that noteEvenLeaders has seen
 }
 
-// Manage does that in the background, if this node leads the meta group.
+// Manage takes the next steps in the background, if this node leads the meta group.
 func (m *Replica) Manage() {
 	m.noteEvenLeaders()
 	if !compat.At(m.Map().FeatureLevel).Elastic || !m.Raft.Leads() && m.silent.published.Load() == nil {

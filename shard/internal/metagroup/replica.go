@@ -21,9 +21,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/witness"
 )
 
-// The meta group owns the cluster map. Every change of the map goes through its leader.
-
-// Config is what the meta group needs from its node.
+// Config has the dependencies of [Open].
 type Config struct {
 	Self        placement.Node                               // this node, as the cluster map should have it
 	Members     map[string]string                            // the nodes that formed the cluster, with their incarnations
@@ -57,7 +55,7 @@ type Replica struct {
 	ctx        context.Context
 	stop       context.CancelFunc
 	wg         sync.WaitGroup
-	background tasks.Group // see manage
+	background tasks.Group // see Manage
 }
 
 // Open starts this node's replica of the meta group. Its first members are the nodes that
@@ -163,7 +161,7 @@ func (m *Replica) introduce() meta.Result {
 	return p
 }
 
-// AtLevel returns a node without what older versions in the cluster would drop. Otherwise their maps would differ.
+// AtLevel returns a node without the fields that older versions in the cluster would drop. Otherwise their maps would differ.
 func AtLevel(n placement.Node, cluster *placement.Map) placement.Node {
 	if !compat.At(cluster.FeatureLevel).MemoryRules {
 		n.Room = 0
@@ -180,6 +178,7 @@ func (m *Replica) HandOver(ctx context.Context) error {
 	return err
 }
 
+// Close stops the replica, and waits for its background work.
 func (m *Replica) Close() error {
 	m.stop()
 	m.wg.Wait()

@@ -13,19 +13,19 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
-// The meta leader gives up nodes that are silent for too long. Then other nodes get their replicas.
+// The meta leader declares nodes lost that are silent for too long. Then other nodes get their replicas.
 
 // minSuspension is the least time between two looks that shows that this node stood still: somebody has paused it, or its machine.
 const minSuspension = time.Minute
 
-// silentNodes are the nodes that the meta leader does not reach. Only manage uses known and looked, and any goroutine told.
+// silentNodes are the nodes that the meta leader does not reach. Only Manage uses known and updated. Any goroutine may read published.
 type silentNodes struct {
 	known     map[string]*silentNode
 	updated   time.Time                    // when known was last brought up to date
 	published atomic.Pointer[[]op.Silence] // the same, for the status
 }
 
-// silentNode is what the meta leader knows of a node that it does not reach.
+// silentNode describes a node that the meta leader does not reach.
 type silentNode struct {
 	since   time.Time
 	epoch   uint64    // of the map by which kept was found
@@ -51,7 +51,7 @@ func (m *Replica) Silences() []op.Silence {
 	return *all
 }
 
-// replaceSilent gives up one node that has been silent for too long.
+// replaceSilent declares one node lost that has been silent for too long.
 func (m *Replica) replaceSilent(ctx context.Context) {
 	cluster := *m.Map()
 	now := time.Now()

@@ -18,13 +18,6 @@ import (
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
-// This file keeps a node's cluster map. Maps come from the data directory, from the meta group's log, and from other nodes.
-//
-//   - The epoch never goes back.
-//   - Users and revoked certificates take effect before requests see the map that has them.
-//
-// See docs/decisions/0046-members.md.
-
 // Store is the data directory, see shard.Store.
 type Store interface {
 	Identity() storage.Identity
@@ -126,7 +119,7 @@ func (v *View) KnownMap() placement.Map {
 // A node that was away may not know the node that leads the meta group now. Then it refuses that node, and does not get
 // the map from it. So it asks the nodes that it knows. So does a new node, which does not know those that have joined after it.
 
-// FetchPause is the time between two rounds of questions, at least.
+// FetchPause is the time between two rounds of FetchNewer, at least.
 const FetchPause = 300 * time.Millisecond
 
 // FetchNewer gets a newer map from other nodes when there may be one.
@@ -155,7 +148,7 @@ func (v *View) FetchNewer(ctx context.Context) {
 	}
 }
 
-// worthAsking reports whether a node may answer learn. Before its first map, this node may have dialled nobody.
+// worthAsking reports whether a node may answer FetchNewer. Before its first map, this node may have dialled nobody.
 func (v *View) worthAsking(node string) bool {
 	return node != v.cfg.Self && (v.cfg.Peers.Reachable(node) || v.Map().Epoch == 0)
 }

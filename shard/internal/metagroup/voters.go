@@ -70,7 +70,7 @@ func wantedVoters(cluster placement.Map) int {
 	return placement.VotersOf(data + min(witnesses, max(data-1, 1)))
 }
 
-// nextVoterStep returns what the meta group lacks.
+// nextVoterStep returns the next change of the meta group's members.
 func nextVoterStep(cluster placement.Map, members []consensus.Member, self string, reachable func(node string) bool) voterStep {
 	var missing, spare []placement.Replica // not members yet; without a vote, and fit for one
 	voting := 0

@@ -12,7 +12,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
 
-// A witness is a node with only cold replicas, see cold.go. It has the cluster map in memory like any node, and can win the election of
+// A witness is a node with only cold replicas, see package hosting. It has the cluster map in memory like any node, and can win the election of
 // the meta group. It then hands over, because it must not be the master, or plan the first map by its own flags.
 
 // CheckWitness returns why this node cannot be a witness in the cluster of a map, or nil.

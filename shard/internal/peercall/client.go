@@ -53,7 +53,7 @@ func (c *Client) Ask(ctx context.Context, node string, kind Kind, q, a any) erro
 	return op.DecodeDetail(b, a)
 }
 
-// AskAt is ask for whichever node listens at an address.
+// AskAt is Ask for whichever node listens at an address.
 func (c *Client) AskAt(ctx context.Context, address string, kind Kind, q, a any) error {
 	b, err := c.CallAt(ctx, address, append([]byte{byte(kind)}, op.EncodeDetail(q)...))
 	if err != nil {
@@ -62,7 +62,7 @@ func (c *Client) AskAt(ctx context.Context, address string, kind Kind, q, a any)
 	return op.DecodeDetail(b, a)
 }
 
-// AskAny is ask for any node, also this one.
+// AskAny is Ask for any node, also this one.
 func (c *Client) AskAny(ctx context.Context, node string, kind Kind, q, a any) error {
 	if node != c.cfg.Self {
 		return c.Ask(ctx, node, kind, q, a)

@@ -10,14 +10,14 @@ const (
 	Digest        Kind = 3  // your digest at an index: audit.Question → audit.Answer
 	Touch         Kind = 4  // keys that reads used: reads.TouchRequest → nothing
 	Status        Kind = 5  // nothing → op.NodeStatus
-	Propose       Kind = 6  // a meta.Command for the meta leader → proposal
-	Transfer      Kind = 7  // an op.Transfer for a group's leader → proposal
-	Latest        Kind = 8  // a question and reads, for a group's leader → see remoteread.go
+	Propose       Kind = 6  // a meta.Command for the meta leader → meta.Result
+	Transfer      Kind = 7  // an op.Transfer for a group's leader → meta.Result
+	Latest        Kind = 8  // a question and reads, for a group's leader → see package reads
 	Serve         Kind = 9  // an op.Request → op.Result
 	FailureReport Kind = 10 // a report that a node is gone, or back → nothing
 	Front         Kind = 25 // a message from a front to the same front of another node → its answer
 	HotKeys       Kind = 28 // nothing → op.NodeHotKeys
-	Batch         Kind = 29 // several op.Request → an op.Result for each; see forward.go
+	Batch         Kind = 29 // several op.Request → an op.Result for each; see package forward
 	Reserve       Kind = 31 // for a group's leader: a writes.ReservationCall → writes.ReservationAnswer
 	Announce      Kind = 32 // the id of a group, for its leader: tell my replica now what is committed → whether there is a replica
 	Acks          Kind = 35 // a acks.Question → a acks.Report for each of its groups that this node leads
@@ -36,18 +36,18 @@ const (
 
 // Calls about the members of the cluster.
 const (
-	Join          Kind = 15 // to join the cluster: an application → welcome; also for non-members
+	Join          Kind = 15 // to join the cluster: a formation.JoinRequest → formation.JoinResponse; also for non-members
 	GroupEntry    Kind = 16 // the id of a group, for the meta leader → what the newest map says of it
 	Map           Kind = 18 // the epoch of the caller's map → a newer one, or nothing
 	Backup        Kind = 30 // for a group's leader: a backup.Call → backup.Answer. Release 1.0.0 has 19 instead
 	ReadCopy      Kind = 20 // an op.ReadSaved for this node → copies.Part
-	Seed          Kind = 23 // create a replica of a new group: a seeding → split.ChildStatus
-	ParentEntries Kind = 24 // entries for a new group, and how far is it? An inheritance → split.ChildStatus
+	Seed          Kind = 23 // create a replica of a new group: a split.SeedRequest → split.ChildStatus
+	ParentEntries Kind = 24 // entries for a new group, and how far is it? A split.EntriesRequest → split.ChildStatus
 	Wake          Kind = 33 // for a group's leader: a split.WakeCall → split.WakeAnswer
 	Archive       Kind = 34 // a call of an archiver → its answer
-	CatchUp       Kind = 17 // has your replica caught up? A settling → bool
+	CatchUp       Kind = 17 // has your replica caught up? A CatchUpQuestion → bool
 
-	Readmit      Kind = 38 // for the meta leader: the placement.Node of a member's new incarnation → proposal
+	Readmit      Kind = 38 // for the meta leader: the placement.Node of a member's new incarnation → meta.Result
 	SeenProgress Kind = 39 // what have you seen of my replicas? Nothing → a witness.Progress each
 	TermStarts   Kind = 40 // the id of a group → a witness.Entry for each of its recent terms
 )

@@ -36,6 +36,7 @@ func (c *Client) Report(ctx context.Context, node string, report []byte) error {
 	return err
 }
 
+// AskSnapshot calls consensus.Host.AnswerSnapshot of another node.
 func (c *Client) AskSnapshot(ctx context.Context, node string, call consensus.SnapshotCall) (answer consensus.SnapshotAnswer, err error) {
 	if !c.Reachable(node) {
 		return answer, errors.New(node + " does not answer")
@@ -51,7 +52,7 @@ type CatchUpQuestion struct {
 	End        uint64 `codec:"end"`
 }
 
-// HasCaughtUp asks the node of a replica.
+// HasCaughtUp asks the node of a joining replica whether that may get a vote.
 func (c *Client) HasCaughtUp(ctx context.Context, r placement.Replica, s CatchUpQuestion) (yes bool) {
 	return c.Ask(ctx, r.Node, CatchUp, s, &yes) == nil && yes
 }

@@ -9,11 +9,12 @@ import (
 // MaxAnswerBytes limits the results in one answer. One result always fits.
 const MaxAnswerBytes = 1 << 20
 
-// AppendPart appends a part after its length. SplitParts splits such parts again.
+// AppendPart appends a part after its length.
 func AppendPart(b, part []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(part))), part...)
 }
 
+// SplitParts returns the parts that AppendPart has written. They share the memory of b.
 func SplitParts(b []byte) (parts [][]byte, err error) {
 	for len(b) > 0 {
 		size, n := binary.Uvarint(b)

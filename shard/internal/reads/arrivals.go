@@ -11,7 +11,7 @@ import (
 // arrivalBytes is how large an entry is at most that is looked into before it is stored. Raft's main loop waits meanwhile.
 const arrivalBytes = 64 << 10
 
-// arrivals are those who want to know of a command that may add something at a key as soon as this node's replica has received it. That
+// arrivals are the blocked clients that want to know of a command that may add something at a key as soon as this node's replica has received it. That
 // is before it is committed, so it may never be. But whatever they then send to the leader comes behind it in the log. So a client that
 // waits for an element can have it one commit earlier. See docs/decisions/0072-deliveries.md.
 type arrivals struct {

@@ -29,7 +29,7 @@ type freshness struct {
 	leaderAhead atomic.Int64 // the leader's clock minus this node's, in ms
 }
 
-// receive notes what an entry may change, before it is stored in the log and so before it is
+// receive notes the keys that an entry may change, before it is stored in the log and so before it is
 // acknowledged. Raft's main loop calls it, so there is one writer for each mark.
 func (f *freshness) receive(index uint64, entry []byte) {
 	raise(&f.received, index)
@@ -51,7 +51,7 @@ func (f *freshness) requiredIndex(slot uint16, key []byte) uint64 {
 }
 
 // passUncommitted lowers the result of requiredIndex at a leader, so that a read does not wait for writes that nobody has seen. It is only
-// for a single read: several count on the marks to show one instant, see [Replicas.Received].
+// for a single read: several count on the marks to show one instant, see [Reader.ReceivedEntries].
 func (f *freshness) passUncommitted(mustShow uint64) uint64 {
 	if f.group.FSM.Applied() >= mustShow {
 		return mustShow
@@ -83,7 +83,7 @@ func (r *Replica) ReadFresh(o op.Read, reply op.Replier) bool {
 }
 
 // AnswerNoOp answers a write that changes nothing. It returns false if the write must go to the log. No
-// earlier try of the write may have reached the log: it may be what the state shows.
+// earlier try of the write may have reached the log: the state might show that try.
 func (r *Replica) AnswerNoOp(o op.Op, reply op.Replier) bool {
 	write, ok := o.(op.Idler)
 	if !ok || !write.MayIdle() {

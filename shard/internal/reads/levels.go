@@ -11,15 +11,6 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/group"
 )
 
-// This file answers reads from the replicas on this node: first one read at its level, then pipelines of reads over several groups.
-// remoteread.go has the reads that need another node.
-//
-//   - A read at level Linearizable or Fresh shows every write that was acknowledged before it began.
-//   - Such a read never shows only a part of a transaction over several groups.
-//   - A replier must not keep the memory of a result, because the next read reuses it.
-//
-// See docs/decisions/0041-fresh-reads-from-memory.md.
-
 // Read answers o at its read level. See op.Request for the bound.
 func (r *Replica) Read(o op.Read, level op.Level, bound uint64, reply op.Replier) {
 	switch level {

@@ -55,7 +55,7 @@ func New(c Config) *Reader {
 	return &Reader{Config: c, remotes: map[uint64]*remoteReads{}, lookups: sync.Pool{New: func() any { return new(raftfsm.Lookups) }}}
 }
 
-// LookUp is [Node.LookUp].
+// LookUp implements shard.Node.LookUp.
 func (rd *Reader) LookUp(asked []op.Lookup, answer func(i int, res *op.Result) (more bool)) int {
 	l := rd.lookups.Get().(*raftfsm.Lookups)
 	clock := rd.Clock()
@@ -107,11 +107,11 @@ type leases struct {
 	clock int64     // of this node, then
 }
 
-// lease is what a replica needs to answer at level Fresh. The marks of the keys must be loaded after it,
+// lease lets a replica answer at level Fresh. The marks of the keys must be loaded after it,
 // or before.
 type lease struct {
 	replica *Replica
-	index   uint64 // see freshness.fresh
+	index   uint64 // see freshness.leasedIndex
 	valid   bool
 	whole   bool  // the state shows all that was received, so the marks need no look
 	clock   int64 // the leader's
@@ -139,11 +139,11 @@ func (l *leases) of(r *Replica) *lease {
 	return x
 }
 
-// Refresh is [Node.Refresh].
+// Refresh implements shard.Node.Refresh.
 func (rd *Reader) Refresh(ctx context.Context, asked []op.Lookup) bool {
 	type answer struct {
 		group  uint64
-		latest op.Result // see group.latest
+		latest op.Result // see Replica.latest
 	}
 	m := rd.Map()
 	latest := map[uint64]op.Result{} // by group
@@ -174,7 +174,7 @@ func (rd *Reader) Refresh(ctx context.Context, asked []op.Lookup) bool {
 	return true
 }
 
-// refreshGroup answers as group.latest does, if the state of the group here is the latest.
+// refreshGroup answers as Replica.latest does, if the state of the group here is the latest.
 func (rd *Reader) refreshGroup(group uint64, reply op.Replier) {
 	switch r := rd.Replicas.Reads(group); {
 	case r == nil:

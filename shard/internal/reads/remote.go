@@ -60,7 +60,7 @@ type remoteReads struct {
 }
 
 // remoteRead is a read. Without an operation, it asks whether the state here is the latest, and is
-// answered as by group.latest.
+// answered as by Replica.latest.
 type remoteRead struct {
 	req   op.Request
 	reply op.Replier

@@ -31,7 +31,7 @@ const (
 // touches are lost, the order of eviction is slightly wrong. Nothing else depends on them.
 type touches struct {
 	old  func(key []byte) bool // reports whether the key would be evicted soon
-	send func()                // called touchDelay after a key was added, and again only after rest
+	send func()                // called touchDelay after a key was added, and again only after finishSend
 
 	mu    sync.Mutex
 	queue [][]byte
@@ -63,7 +63,7 @@ func (t *touches) add(key []byte) {
 	}
 }
 
-// finishSend ends what send began.
+// finishSend lets the next key schedule a call of send.
 func (t *touches) finishSend() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -109,6 +109,7 @@ func (r *Replica) sendTouches() {
 	})
 }
 
+// TouchRequest has the keys that a follower's clients have read.
 type TouchRequest struct {
 	Group uint64   `codec:"group"`
 	Keys  [][]byte `codec:"keys"`

@@ -31,7 +31,7 @@ type wait struct {
 	client  op.Leaver // nil if the replier cannot tell
 
 	// Under the lock of the waitList.
-	due    time.Time // the end of timeout, or when the read should look again
+	due    time.Time // the timeout, or when the read should look again
 	at     int       // in the heap, if it is listed
 	listed bool
 
@@ -75,7 +75,7 @@ func (w *wait) poll() {
 	}
 }
 
-// timeOut answers with what there is, if the replica is not cut off.
+// timeOut answers from the present state, if the replica is not cut off.
 func (w *wait) timeOut() {
 	r := w.replica
 	if r.group.Context.Err() != nil {
@@ -120,7 +120,7 @@ type waitList struct {
 	stopped  bool        // all are due
 }
 
-// schedule sets the time at which w gives up.
+// schedule sets the time at which w times out.
 func (l *waitList) schedule(w *wait, due time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

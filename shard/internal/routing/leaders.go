@@ -11,9 +11,6 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/health"
 )
 
-// This file says where a group's requests go. A replica on this node knows its leader, and the roster knows all others.
-// See docs/decisions/0090-order-of-pipelines.md.
-
 // Config has the dependencies of [NewLeaders].
 type Config struct {
 	Self       string

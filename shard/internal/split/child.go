@@ -18,8 +18,6 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
-// This is the part of a new group's nodes in a split, see split.go.
-
 // SeedRequest asks a node to create its replica of a group from a copy of the parent's state.
 type SeedRequest struct {
 	Group      uint64              `codec:"group"`
@@ -42,7 +40,7 @@ type EntriesRequest struct {
 	Leader string `codec:"leader,omitempty"`
 }
 
-// ChildStatus is what a replica of a new group has. All but Received and Quarantine is zero if it does not run yet.
+// ChildStatus is the progress of a new group's replica. Every field but Received and Quarantine is zero if it does not run yet.
 type ChildStatus struct {
 	Copy  uint64 `codec:"copy"` // from which it began
 	From  uint64 `codec:"from"` // the last index of the parent's log that it has
@@ -161,7 +159,7 @@ func (ch *Children) childOf(s SeedRequest) (c placement.Child, wanted bool) {
 	return c, found && c.Replicas[0].Generation == s.Generation
 }
 
-// fetchWhileWanted ends a copy whose split was given up. Otherwise the next split would wait for a leader that has died.
+// fetchWhileWanted ends a copy whose split was aborted. Otherwise the next split would wait for a leader that has died.
 func (ch *Children) fetchWhileWanted(s SeedRequest) func(context.Context, op.ReadSaved) (copies.Part, error) {
 	return func(ctx context.Context, o op.ReadSaved) (copies.Part, error) {
 		if _, wanted := ch.childOf(s); !wanted {

@@ -20,7 +20,7 @@ import (
 //
 //   - On a node without room for them, the child's replica is dormant, see package consensus. It wakes when both halves have removed the
 //     other's records.
-//   - A node that had room may fill up meanwhile. Then it gives the split up, and the next plan chooses another node.
+//   - A node that had room may fill up meanwhile. Then it aborts the split, and the next plan chooses another node.
 //
 // Package splitmodel has the rules. See docs/decisions/0048-splits.md.
 
@@ -42,12 +42,13 @@ type WakeCall struct {
 	Free  int64  `codec:"free"` // logical bytes that the node has room for
 }
 
+// WakeAnswer says whether the dormant replica can expect a snapshot.
 type WakeAnswer struct {
 	Leads bool `codec:"leads"` // and has the records
 	Fits  bool `codec:"fits"`
 }
 
-// dormancy is what a node remembers of a dormant replica.
+// dormancy has the times of the last steps to wake a dormant replica.
 type dormancy struct {
 	running atomic.Bool // a step is running; it owns the fields below
 	asked   time.Time   // for a snapshot
@@ -62,7 +63,7 @@ type Replica struct {
 	dormancy dormancy
 }
 
-// NewReplica returns that part of a replica.
+// NewReplica returns a replica's part in splits.
 func NewReplica(g *group.Group, h *duties.Handover) *Replica {
 	return &Replica{group: g, handover: h}
 }
@@ -79,7 +80,7 @@ type Memory struct {
 	MemoryConfig
 }
 
-// NewMemory returns that part of a node.
+// NewMemory returns the memory watch of a node.
 func NewMemory(c MemoryConfig) *Memory {
 	return &Memory{MemoryConfig: c}
 }

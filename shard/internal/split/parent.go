@@ -24,17 +24,6 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
-// A split makes a new group, the child, from some slots of another one, the parent. The parent's leader does it:
-//
-//  1. Each replica of the child begins with the same copy of the parent's state, see child.go. On a full node it stays on the disk,
-//     see dormant.go.
-//  2. The leader sends the child the entries that the parent applies meanwhile. So the child has all that the parent has.
-//  3. An entry takes the slots away from the parent. The child gets it, too. From then on, it has just these slots.
-//  4. The meta group gives the slots to the child, or gives up the split. Only then does anybody serve them again.
-//
-// No list of steps is stored. All that counts is in the cluster map and in the states of both groups, so another leader can
-// go on. See docs/decisions/0048-splits.md.
-
 const (
 	// maxEntryBytes is how many bytes of entries the child gets in one entry.
 	maxEntryBytes = 1 << 20
@@ -58,7 +47,7 @@ type parentCopy struct {
 	SeedRequest
 }
 
-// errRestartSplit gives up a split that cannot go on. The next plan begins another one.
+// errRestartSplit aborts a split that cannot continue. The next plan begins another one.
 var errRestartSplit = errors.New("the split must begin again")
 
 // Parent carries out a split at the parent's leader. One goroutine uses it at a time.
@@ -93,7 +82,7 @@ func NewParent(g *group.Group, store *copies.Store) *Parent {
 	}
 }
 
-// Advance goes on with a split, or gives it up if it makes no progress.
+// Advance continues a split, or aborts it if it makes no progress.
 func (p *Parent) Advance(ctx context.Context, placed placement.Group) {
 	c := placed.Change
 	if p.progress.change != c.ID {
@@ -112,7 +101,7 @@ func (p *Parent) Advance(ctx context.Context, placed placement.Group) {
 	}
 }
 
-// divide goes on with a split until it has to wait.
+// divide continues a split until it has to wait.
 func (p *Parent) divide(ctx context.Context, placed placement.Group) error {
 	c := placed.Change
 	if p.fsm.Lineage().Split == c.ID {
@@ -164,7 +153,7 @@ func (p *Parent) askChild(ctx context.Context, c *placement.Change) childStatuse
 
 // changeLeader asks the leader of the child to let the preferred replica lead. Later, the clients of the slots would have to wait for that.
 func (p *Parent) changeLeader(ctx context.Context, c *placement.Change, from, to string) error {
-	p.copied.led = true // also if it fails: the group can go on without
+	p.copied.led = true // also if it fails: the group can continue without
 	q := EntriesRequest{Group: c.Child.Group, Generation: c.ID, Leader: to}
 	if err := p.ask(ctx, from, peercall.ParentEntries, &q, new(ChildStatus)); err != nil {
 		return fmt.Errorf("the new group keeps its leader: %w", err)

@@ -12,7 +12,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/reserve"
 )
 
-// How a group's leader grants reservations, and how writes pass them. See package reserve, and docs/decisions/0089-executor.md.
+// This file grants reservations at a group's leader, and queues writes behind them. See package reserve, and docs/decisions/0089-executor.md.
 
 // preparedLease is how long writes queue behind a prepared transaction. Later ones are refused for its locks, and try again.
 const preparedLease = 250 * time.Millisecond
