@@ -11,12 +11,12 @@ import (
 // newSettings returns the settings of the cluster map, and whether the group has older ones that differ.
 func newSettings(g *group.Group) (want op.GroupSettings, differ bool) {
 	m := g.Map()
-	facts := compat.At(m.FeatureLevel)
+	on := compat.At(m.FeatureLevel).Switches()
 	want = op.GroupSettings{
 		MaxBytes: m.MaxBytesOf(g.ID), Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Policy()),
-		Corrected: facts.Corrections, LikeRedis: facts.LikeRedis,
-		DensePages: facts.DensePages, Routine: facts.Routine, Compact: facts.Compact,
-		SafeEviction: facts.SafeEviction, LongRecords: facts.Transfers,
+		Corrected: on.Corrected, LikeRedis: on.LikeRedis,
+		DensePages: on.DensePages, Routine: on.Routine, Compact: on.Compact,
+		SafeEviction: on.SafeEviction, LongRecords: on.LongRecords,
 	}
 	have := g.FSM.Settings()
 	if want.Epoch <= have.Epoch {
