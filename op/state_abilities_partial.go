@@ -8,16 +8,26 @@ import "github.com/ringraft/ringraft/internal/compat"
 // A new ability needs only its default here, because no such state has the method.
 type partialState struct{ state recordReader }
 
+// Such a state has one method for each switch.
+type (
+	hasLikeRedis    interface{ LikeRedis() bool }
+	hasDensePages   interface{ DensePages() bool }
+	hasRoutine      interface{ Routine() bool }
+	hasCompact      interface{ Compact() bool }
+	hasSafeEviction interface{ SafeEviction() bool }
+	hasLongRecords  interface{ LongRecords() bool }
+)
+
 func (p partialState) Switches() compat.Switches {
 	records, writes := p.state.(Records)
 	return compat.Switches{
 		Corrected:    !writes || records.Corrected(),
-		LikeRedis:    !writes || isOn(p, interface{ LikeRedis() bool }.LikeRedis),
-		DensePages:   isOn(p, interface{ DensePages() bool }.DensePages),
-		Routine:      isOn(p, interface{ Routine() bool }.Routine),
-		Compact:      isOn(p, interface{ Compact() bool }.Compact),
-		SafeEviction: isOn(p, interface{ SafeEviction() bool }.SafeEviction),
-		LongRecords:  isOn(p, interface{ LongRecords() bool }.LongRecords),
+		LikeRedis:    !writes || isOn(p, hasLikeRedis.LikeRedis),
+		DensePages:   isOn(p, hasDensePages.DensePages),
+		Routine:      isOn(p, hasRoutine.Routine),
+		Compact:      isOn(p, hasCompact.Compact),
+		SafeEviction: isOn(p, hasSafeEviction.SafeEviction),
+		LongRecords:  isOn(p, hasLongRecords.LongRecords),
 	}
 }
 
