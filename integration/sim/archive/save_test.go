@@ -36,7 +36,7 @@ func savedSum(ctx context.Context, cl *client.Client) (sum int64, err error) {
 	return sum, workload.CheckChain(numbers)
 }
 
-// callBackup begins the calls with the steps of a backup, see shard/rpc.go.
+// callBackup begins the calls with the steps of a backup, see shard/internal/peercall.
 const callBackup = 30
 
 // lagBackups delays each step of a backup at each node, so that the groups take it at different times.

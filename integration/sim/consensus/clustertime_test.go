@@ -169,7 +169,7 @@ func TestSimAnEarlierStepDelaysNoStart(t *testing.T) {
 func TestSimAFollowerWithoutTheClusterTimeStretchesNoLease(t *testing.T) {
 	t.Parallel()
 	simulateClocks(t, 3, func(t *testing.T, c leaseCluster) {
-		const callTime = 37 // see shard/rpc.go
+		const callTime = 37 // see shard/internal/peercall
 		c.Halt("n3")
 		time.Sleep(3 * time.Minute)
 		c.Lag.Store(new(func(request []byte) {

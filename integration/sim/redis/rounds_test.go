@@ -38,7 +38,7 @@ type farCluster struct {
 	master string
 
 	mu    sync.Mutex
-	calls []int // the kind of each call between nodes, see shard/rpc.go
+	calls []int // the kind of each call between nodes, see shard/internal/peercall
 }
 
 // newFarCluster returns a standalone cluster of three nodes that has not started.
