@@ -130,6 +130,7 @@ func TestSimLargerLimitsBeginWithTheUpgrade(t *testing.T) {
 		c.Do(bit, op.Local)
 		c.Split(2)
 		c.RestartAll()
+		c.CheckDigests() // it waits for the followers
 		c.WantValues(map[string][]byte{string(key): []byte("v")})
 		if res := c.Do(op.GetRange{Key: bit.Key, Start: bit.At, End: -1}, op.Linearizable); string(res.Value) != "\x01" {
 			t.Errorf("the string ends with %q, %v", res.Value, res.Err)
