@@ -43,7 +43,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "unfinished", what: "A read between Decide and Finish shows the state before an acknowledged transaction.",
-		edits: []edit{{`	case part == nil:`, `	case part == nil, part.quiet:`}},
+		edits: []edit{{`	case part == nil:`, `	case part == nil, part.Quiet:`}},
 		nets:  []net{{"TestSimNoReadFallsBetweenDecideAndFinish"}},
 	},
 	{
