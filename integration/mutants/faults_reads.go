@@ -5,7 +5,7 @@ var readFaults = []fault{
 	// Reads.
 	{
 		name: "skipround", what: "A leader answers linearizable reads without asking a majority.",
-		edits: []edit{{`func (r *Replica) majority(ctx context.Context, voters []raft.Server, ask func(ctx context.Context, node string) bool) error {`, `func (r *Replica) majority(ctx context.Context, voters []raft.Server, ask func(ctx context.Context, node string) bool) error { return nil`}},
+		edits: []edit{{`func (r *instance) majority(ctx context.Context, voters []raft.Server, ask func(ctx context.Context, node string) bool) error {`, `func (r *instance) majority(ctx context.Context, voters []raft.Server, ask func(ctx context.Context, node string) bool) error { return nil`}},
 		nets: []net{order, {
 			"TestSimLeaderCutOffAnswersNoLinearizableRead", "TestSimLeaderCutOffAnswersOnlyWhatItCanProve",
 			"TestSimLeaderTellsTheLatestOnlyWithAMajority",

@@ -284,15 +284,15 @@ func (e *elections) becomeCandidate(node string, r *Replica) {
 	r.startElection()
 }
 
-func (r *Replica) startElection() {
+func (r *instance) startElection() {
 	if err := r.host.network.StartElection(r.id); err != nil {
 		r.log.Info("the election cannot be started at once; it will come after a timeout", "err", err)
 	}
 }
 
 // mayReplace reports whether this replica follows nobody but leader.
-func (r *Replica) mayReplace(leader string) bool {
-	follows := r.Leader()
+func (r *instance) mayReplace(leader string) bool {
+	follows := r.leader()
 	return r.raft.State() == raft.Follower && (follows == leader || follows == "")
 }
 

@@ -1,10 +1,7 @@
 package consensus
 
 import (
-	"errors"
 	"io"
-
-	"github.com/hashicorp/raft"
 )
 
 // largeMachine has the optional methods of a [Machine] whose state may not fit into memory twice. raftfsm.FSM documents them.
@@ -42,15 +39,3 @@ func (fittingMachine) Unload()                             {}
 func (fittingMachine) UseLog(func(uint64) ([]byte, error)) {}
 func (fittingMachine) MaySnapshot() bool                   { return true }
 func (fittingMachine) SnapshotOutdated() bool              { return false }
-
-// command returns the command at an index of the log.
-func (r *Replica) command(index uint64) ([]byte, error) {
-	var entry raft.Log
-	if err := r.logs.GetLog(index, &entry); err != nil {
-		return nil, err
-	}
-	if entry.Type != raft.LogCommand {
-		return nil, errors.New("it is no command")
-	}
-	return entry.Data, nil
-}

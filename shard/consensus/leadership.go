@@ -20,18 +20,6 @@ func (r *Replica) observe(o *raft.Observation) bool {
 	return false // nobody else wants it
 }
 
-// nudge appends an entry that changes nothing. Only the try matters, not the outcome:
-//
-//   - If a follower can be reached again, it may have missed entries, or the news that entries are
-//     committed. Raft sends both with the next entry, or after its CommitTimeout. A short
-//     CommitTimeout would cost idle groups too much.
-//   - If the log cannot be written, the leader should step down. Raft does that when it has an entry
-//     to store.
-//   - A follower that has lagged needs an entry to show that it is fast again, see laggards.
-func (r *Replica) nudge() {
-	r.calls.Start(func() { r.raft.Apply(r.blank(), WriteTimeout) })
-}
-
 // watch follows the replica's role, and prepares it to lead when it has won an election. maintain
 // makes it look again if it could not take over.
 func (r *Replica) watch() {
@@ -72,12 +60,6 @@ func (r *Replica) newLeaderContext() *leaderContext {
 
 // LeaderContext returns a context that ends when this replica learns of another leader.
 func (r *Replica) LeaderContext() context.Context { return r.known.Load() }
-
-// leads returns the current term and whether this replica is its leader.
-func (r *Replica) leads() (term uint64, ok bool) {
-	term = r.raft.CurrentTerm()
-	return term, r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term
-}
 
 // takeOver proposes the first entry of a new term. When it is applied, all entries of earlier terms
 // are applied too.
@@ -136,13 +118,10 @@ func (r *Replica) LedFor(d time.Duration) bool {
 }
 
 // Leader returns the node that leads, as far as this replica knows, or "".
-func (r *Replica) Leader() string {
-	_, id := r.raft.LeaderWithID()
-	return nodeOf(id)
-}
+func (r *Replica) Leader() string { return r.leader() }
 
 // Term returns the current term.
-func (r *Replica) Term() uint64 { return r.raft.CurrentTerm() }
+func (r *Replica) Term() uint64 { return r.term() }
 
 // pace makes a leader send its next heartbeats now, or as soon as the last ones are answered. Raft
 // does that to verify its leadership. The result is ignored, because no answer may depend on it:

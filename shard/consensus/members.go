@@ -1,8 +1,6 @@
 package consensus
 
 import (
-	"slices"
-
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/placement"
@@ -34,22 +32,7 @@ func nodeOf(id raft.ServerID) string {
 }
 
 // Voters returns the nodes that vote, by the newest configuration, with this one.
-func (r *Replica) Voters() (nodes []string) {
-	for _, s := range r.voters() {
-		nodes = append(nodes, nodeOf(s.ID))
-	}
-	return nodes
-}
-
-// voters returns the servers that vote, by the newest configuration, with this one.
-func (r *Replica) voters() []raft.Server {
-	return servers(r.raft, func(s raft.Server) bool { return s.Suffrage == raft.Voter })
-}
-
-// followers returns all other servers, by the newest configuration.
-func (r *Replica) followers() []raft.Server {
-	return servers(r.raft, func(s raft.Server) bool { return s.ID != r.id })
-}
+func (r *Replica) Voters() (nodes []string) { return r.voterNodes() }
 
 func servers(of *raft.Raft, wanted func(raft.Server) bool) (servers []raft.Server) {
 	future := of.GetConfiguration()
@@ -62,10 +45,4 @@ func servers(of *raft.Raft, wanted func(raft.Server) bool) (servers []raft.Serve
 		}
 	}
 	return servers
-}
-
-// majorityWith reports whether this replica and the one on node are a majority of the voters.
-func (r *Replica) majorityWith(node string) bool {
-	voters := r.Voters()
-	return len(voters) <= 3 && slices.Contains(voters, node)
 }

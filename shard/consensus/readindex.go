@@ -4,10 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"github.com/hashicorp/raft"
-
-	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 var errManyReads = errors.New("too many linearizable reads are waiting, or the replica is stopping")
@@ -75,10 +71,6 @@ func (r *Replica) leadersIndex(ctx context.Context) (uint64, error) {
 	return r.AwaitReadIndex(ctx)
 }
 
-// committedOnDisk returns the last index that is committed and on this leader's disk. The leader tells
-// nobody of later commits.
-func (r *Replica) committedOnDisk() uint64 { return min(r.raft.CommitIndex(), r.logs.durable()) }
-
 // Visible returns the last index whose entry this leader can have shown to anybody. leads is false at other replicas. Only a lease
 // proves that no successor has shown more.
 func (r *Replica) Visible() (index uint64, leads bool) {
@@ -125,45 +117,4 @@ func (r *Replica) learnIndex(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("the state machine did not reach index %d: %w", index, err)
 	}
 	return index, nil
-}
-
-// confirmedBy asks voters whether this replica still leads in a term.
-func (r *Replica) confirmedBy(ctx context.Context, voters []raft.Server, term uint64) error {
-	err := r.majority(ctx, voters, func(ctx context.Context, node string) bool { return r.host.confirms(ctx, node, Claim{r.group, term}) })
-	if err != nil {
-		return fmt.Errorf("no majority confirmed the leader: %w", err)
-	}
-	return nil
-}
-
-// majority asks voters at the same time, until a majority of them has said yes, with this replica.
-func (r *Replica) majority(ctx context.Context, voters []raft.Server, ask func(ctx context.Context, node string) bool) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	need, asked := len(voters)/2+1, 0
-	answers := make(chan bool, len(voters))
-	for _, v := range voters {
-		if v.ID == r.id {
-			need--
-			continue
-		}
-		asked++
-		if !r.calls.Start(func() { answers <- ask(ctx, nodeOf(v.ID)) }) {
-			return tasks.ErrClosed
-		}
-	}
-	for ; need > 0 && asked >= need; asked-- {
-		select {
-		case yes := <-answers:
-			if yes {
-				need--
-			}
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	if need > 0 {
-		return errors.New("too few voters agreed")
-	}
-	return nil
 }

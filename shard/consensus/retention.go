@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"io"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -80,10 +79,5 @@ func (r *Replica) Fingerprint(index uint64) (uint64, error) {
 
 // OpenSnapshot opens the newest snapshot. Without any, it returns an empty one at index 0.
 func (r *Replica) OpenSnapshot() (state io.ReadCloser, index uint64, bytes int64, err error) {
-	metas, err := r.store.Snapshots.List()
-	if err != nil || len(metas) == 0 {
-		return io.NopCloser(strings.NewReader("")), 0, 0, err
-	}
-	_, state, err = r.store.Snapshots.Open(metas[0].ID)
-	return state, metas[0].Index, metas[0].Size, err
+	return r.openSnapshot()
 }
