@@ -10,12 +10,12 @@ var memberFaults = []fault{
 	},
 	{
 		name: "unknownholder", what: "A replica gets a lease while the next leader may not know that it is a member.",
-		edits: []edit{{"|| r.changing.Load() > 0 {", "{"}},
+		edits: []edit{{"|| r.leadership.changing.Load() > 0 {", "{"}},
 		nets:  []net{{"TestNobodyGetsALeaseBeforeItIsAMemberForSure"}},
 	},
 	{
 		name: "expelneeded", what: "A voter is removed although the others are no majority.",
-		edits: []edit{{"if err := r.confirmedBy(asking, stay, r.readyTerm()); err != nil {", "if err := r.confirmedBy(asking, stay, r.readyTerm()); err != nil && false {"}},
+		edits: []edit{{"if err := r.confirmedBy(asking, stay, r.leadership.readyTerm()); err != nil {", "if err := r.confirmedBy(asking, stay, r.leadership.readyTerm()); err != nil && false {"}},
 		nets:  []net{{"TestAVoterStaysWhileTheOthersAreNoMajority"}},
 	},
 	{

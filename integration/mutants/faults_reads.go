@@ -92,7 +92,7 @@ var readFaults = []fault{
 			{`if ready == 0 || !r.holders.grant(`, `noted := r.committedOnDisk()
 	time.Sleep(5 * time.Millisecond)
 	if ready == 0 || !r.holders.grant(`},
-			{"r.readyTerm() != ready {\n\t\treturn 0\n\t}\n\treturn index", "r.readyTerm() != ready {\n\t\treturn 0\n\t}\n\treturn min(index, noted)"},
+			{"r.leadership.readyTerm() != ready {\n\t\treturn 0\n\t}\n\treturn index", "r.leadership.readyTerm() != ready {\n\t\treturn 0\n\t}\n\treturn min(index, noted)"},
 		},
 		nets: []net{{"TestALeaseShowsAllThatDidNotWaitForIt"}},
 	},

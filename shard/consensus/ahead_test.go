@@ -286,7 +286,7 @@ func TestLeaderWhoseDiskIsFullStepsDown(t *testing.T) {
 		entry, outcome := leader.raft.Apply(blank(), 0), make(chan error, 1)
 		go func() { outcome <- entry.Error() }()
 		time.Sleep(10 * time.Second)
-		if leader.readyTerm() != 0 {
+		if leader.leadership.readyTerm() != 0 {
 			t.Fatal("it leads again")
 		}
 		next, _ := g.leader()

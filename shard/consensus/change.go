@@ -47,7 +47,7 @@ func (r *Replica) Members() (all []Member) {
 func (r *Replica) Admit(ctx context.Context, m Member) error {
 	id := m.ServerID(r.group)
 	r.holders.admit(raft.ServerID(id))
-	return r.changeMembers(ctx, func(previous uint64) raft.IndexFuture {
+	return r.leadership.changeMembers(ctx, func(previous uint64) raft.IndexFuture {
 		if m.Votes {
 			return r.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(id), previous, WriteTimeout)
 		}
@@ -64,11 +64,11 @@ func (r *Replica) Expel(ctx context.Context, p placement.Replica) error {
 	stay := slices.DeleteFunc(r.voters(), func(s raft.Server) bool { return s.ID == id })
 	asking, cancel := context.WithTimeout(ctx, ReadTimeout)
 	defer cancel()
-	if err := r.confirmedBy(asking, stay, r.readyTerm()); err != nil {
+	if err := r.confirmedBy(asking, stay, r.leadership.readyTerm()); err != nil {
 		return fmt.Errorf("the group needs %s now: %w", id, err)
 	}
 	r.holders.bar(id)
-	err := r.changeMembers(ctx, func(previous uint64) raft.IndexFuture { return r.raft.RemoveServer(id, previous, WriteTimeout) })
+	err := r.leadership.changeMembers(ctx, func(previous uint64) raft.IndexFuture { return r.raft.RemoveServer(id, previous, WriteTimeout) })
 	if err == nil {
 		r.logs.transfers.end(id)
 		r.holders.forget()
@@ -76,25 +76,25 @@ func (r *Replica) Expel(ctx context.Context, p placement.Replica) error {
 	return err
 }
 
-func (r *Replica) changeMembers(ctx context.Context, change func(previous uint64) raft.IndexFuture) error {
-	r.mu.Lock()
-	early := time.Since(r.moved) < leaseWait
-	r.mu.Unlock()
-	if early || !r.LedFor(leaseWait) {
+func (l *leadership) changeMembers(ctx context.Context, change func(previous uint64) raft.IndexFuture) error {
+	l.mu.Lock()
+	early := time.Since(l.membersChanged) < leaseWait
+	l.mu.Unlock()
+	if early || !l.ledFor(leaseWait) {
 		return ErrTooSoon
 	}
-	members := r.raft.GetConfiguration()
-	failed, err := tasks.Await(ctx, &r.calls, func() error {
-		isOnly := r.changing.CompareAndSwap(0, 1)
+	members := l.raft.GetConfiguration()
+	failed, err := tasks.Await(ctx, &l.calls, func() error {
+		isOnly := l.changing.CompareAndSwap(0, 1)
 		if !isOnly { // Raft may take the last change for committed before this disk has it
 			return ErrTooSoon
 		}
-		defer r.changing.Add(-1)
+		defer l.changing.Add(-1)
 		return errors.Join(members.Error(), change(members.Index()).Error())
 	})
-	r.mu.Lock()
-	r.moved = time.Now()
-	r.mu.Unlock()
+	l.mu.Lock()
+	l.membersChanged = time.Now()
+	l.mu.Unlock()
 	return errors.Join(failed, err)
 }
 

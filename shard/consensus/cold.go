@@ -236,7 +236,7 @@ func (r *Replica) endWakeAt(applied uint64, installs int) (skipped uint64, err e
 		c.steps = nil
 		r.dormant.Store(nil)
 		c.cold.Store(false)
-		r.look.Send()
+		r.leadership.changed.Send()
 	}
 	return c.skipped, nil
 }

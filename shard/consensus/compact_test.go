@@ -330,7 +330,7 @@ func openLeader(t *testing.T, host *Host, group uint64, state SmallState, c Conf
 	if err != nil {
 		t.Fatal(err)
 	}
-	for r.readyTerm() == 0 {
+	for r.leadership.readyTerm() == 0 {
 		time.Sleep(100 * time.Millisecond)
 	}
 	return r

@@ -60,19 +60,7 @@ func loadDormancy(st *storage.Replica) (*Dormancy, error) {
 func (r *Replica) Dormant() *Dormancy { return r.dormant.Load() }
 
 // LeadsDormant reports whether the replica is dormant and has won an election.
-func (r *Replica) LeadsDormant() bool { return r.Dormant() != nil && r.actingTerm() != 0 }
-
-// actingTerm returns the term in which this replica is ready to lead, or leads while it is dormant, or 0.
-func (r *Replica) actingTerm() uint64 {
-	if r.Dormant() == nil {
-		return r.readyTerm()
-	}
-	term, leads := r.leads()
-	if !leads {
-		return 0
-	}
-	return term
-}
+func (r *Replica) LeadsDormant() bool { return r.Dormant() != nil && r.leadership.actingTerm() != 0 }
 
 // AcceptSnapshots lets a dormant replica install the leader's snapshots from now on.
 func (r *Replica) AcceptSnapshots() { r.mayWake.Store(true) }
@@ -111,7 +99,7 @@ const wakeupPause = 2 * time.Second
 
 // Wake sends the dormant replica on a node a snapshot, in the background. Ask again if that fails.
 func (r *Replica) Wake(node string) error {
-	term := r.readyTerm()
+	term := r.leadership.readyTerm()
 	voters := r.voters()
 	i := slices.IndexFunc(voters, func(s raft.Server) bool { return nodeOf(s.ID) == node })
 	switch {

@@ -26,30 +26,34 @@ type handover struct {
 
 // HandOver makes the voter on another node the leader. After a failure, it refuses that target for a while.
 func (r *Replica) HandOver(ctx context.Context, node string) error {
-	term := r.actingTerm()
+	return r.leadership.handOver(ctx, node)
+}
+
+func (l *leadership) handOver(ctx context.Context, node string) error {
+	term := l.actingTerm()
 	if term == 0 {
 		return ErrNotLeader
 	}
-	voters := r.voters()
+	voters := l.voters()
 	i := slices.IndexFunc(voters, func(s raft.Server) bool { return nodeOf(s.ID) == node })
 	if i < 0 {
-		return fmt.Errorf("node %s has no vote in group %d", node, r.group)
+		return fmt.Errorf("node %s has no vote in group %d", node, l.group)
 	}
 	to := voters[i]
-	r.mu.Lock()
-	maps.DeleteFunc(r.handed, func(_ raft.ServerID, last handover) bool {
+	l.mu.Lock()
+	maps.DeleteFunc(l.handed, func(_ raft.ServerID, last handover) bool {
 		return last.term != term || time.Since(last.at) > handOverPause
 	})
-	_, tried := r.handed[to.ID]
+	_, tried := l.handed[to.ID]
 	if !tried {
-		r.handed[to.ID] = handover{term, time.Now()}
+		l.handed[to.ID] = handover{term, time.Now()}
 	}
-	r.mu.Unlock()
+	l.mu.Unlock()
 	if tried {
-		return fmt.Errorf("a handover of group %d to %s was already tried in the last %v", r.group, to.ID, handOverPause)
+		return fmt.Errorf("a handover of group %d to %s was already tried in the last %v", l.group, to.ID, handOverPause)
 	}
-	failed, err := tasks.Await(ctx, &r.calls, func() error {
-		return r.raft.LeadershipTransferToServer(to.ID, to.Address).Error()
+	failed, err := tasks.Await(ctx, &l.calls, func() error {
+		return l.raft.LeadershipTransferToServer(to.ID, to.Address).Error()
 	})
 	return errors.Join(failed, err)
 }
@@ -76,7 +80,7 @@ var successorPauses = backoff.Backoff{Min: 250 * time.Microsecond, Max: 20 * tim
 // AwaitSuccessor returns the first of some nodes that has this leader's whole log, and that suits. A handover to any other one may time
 // out. It returns "" when ctx ends, or this replica does not lead any more.
 func (r *Replica) AwaitSuccessor(ctx context.Context, nodes []string, suits func(ctx context.Context, node string) bool) string {
-	for try := 0; r.actingTerm() != 0; try++ {
+	for try := 0; r.leadership.actingTerm() != 0; try++ {
 		for _, node := range nodes {
 			if r.hasWholeLog(node) && suits(ctx, node) {
 				return node

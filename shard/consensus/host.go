@@ -145,7 +145,7 @@ func (h *Host) beat() {
 		silence.look(open, time.Now())
 		h.elections.forgetStrangers()
 		for _, r := range open {
-			r.pace()
+			r.leadership.pace()
 		}
 		h.checkDisk(open)
 		for _, r := range open {

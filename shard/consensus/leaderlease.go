@@ -54,7 +54,7 @@ func planVoterCalls(ctx context.Context, renewals []*renewal) (first, rest voter
 	rest = voterCalls{}
 	for _, x := range renewals {
 		r := x.replica
-		x.claim.Term = r.readyTerm()
+		x.claim.Term = r.leadership.readyTerm()
 		if x.claim.Term == 0 {
 			continue
 		}
@@ -105,7 +105,7 @@ func (reply voterReply) count(ctx context.Context, asking *sync.WaitGroup) {
 		}
 		x.missing--
 		x.confirmers = append(x.confirmers, reply.node)
-		if x.missing == 0 && x.replica.readyTerm() == x.claim.Term {
+		if x.missing == 0 && x.replica.leadership.readyTerm() == x.claim.Term {
 			x.replica.confirmers.Store(&x.confirmers)
 			asking.Go(func() { x.take(ctx) })
 		}

@@ -50,12 +50,12 @@ func (r *Replica) AwaitReadIndex(ctx context.Context) (uint64, error) {
 // replica leads in that term, the question itself counts as one more vote. In a group of up to
 // three voters that is a majority. The state here may not have applied the index yet.
 func (r *Replica) ReadIndexFor(ctx context.Context, node string, term uint64) (uint64, error) {
-	ready := r.readyTerm()
+	ready := r.leadership.readyTerm()
 	if ready == 0 {
 		return 0, ErrNotLeader
 	}
 	if term == ready && r.majorityWith(node) {
-		if r.confirmations.note(ready, r.node); r.readyTerm() != ready { // this replica is the other one of the majority
+		if r.confirmations.note(ready, r.node); r.leadership.readyTerm() != ready { // this replica is the other one of the majority
 			return 0, ErrNotLeader
 		}
 		return r.committedOnDisk(), nil
@@ -74,12 +74,12 @@ func (r *Replica) leadersIndex(ctx context.Context) (uint64, error) {
 // Visible returns the last index whose entry this leader can have shown to anybody. leads is false at other replicas. Only a lease
 // proves that no successor has shown more.
 func (r *Replica) Visible() (index uint64, leads bool) {
-	term := r.readyTerm()
+	term := r.leadership.readyTerm()
 	if term == 0 {
 		return 0, false
 	}
 	index = r.committedOnDisk()
-	return index, r.readyTerm() == term
+	return index, r.leadership.readyTerm() == term
 }
 
 // readRound answers the reads that wait.
@@ -101,7 +101,7 @@ func (r *Replica) readRound(ctx context.Context, waiting []func(uint64, error)) 
 func (r *Replica) learnIndex(ctx context.Context) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
 	defer cancel()
-	term := r.readyTerm()
+	term := r.leadership.readyTerm()
 	if term == 0 {
 		return 0, ErrNotLeader
 	}
@@ -110,7 +110,7 @@ func (r *Replica) learnIndex(ctx context.Context) (uint64, error) {
 	if err := r.confirmedBy(ctx, r.voters(), term); err != nil {
 		return 0, err
 	}
-	if r.readyTerm() != term {
+	if r.leadership.readyTerm() != term {
 		return 0, ErrNotLeader
 	}
 	if err := r.machine.Wait(ctx, index); err != nil {

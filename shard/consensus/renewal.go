@@ -123,12 +123,12 @@ func (r *Replica) grantLease(ctx context.Context, node string, term, quiet uint6
 	if lags {
 		return 0
 	}
-	ready := r.readyTerm()
-	if ready == 0 || !r.holders.grant(ready, node, quiet) || r.changing.Load() > 0 {
+	ready := r.leadership.readyTerm()
+	if ready == 0 || !r.holders.grant(ready, node, quiet) || r.leadership.changing.Load() > 0 {
 		return 0
 	}
 	index, err := r.ReadIndexFor(ctx, node, term)
-	if err != nil || r.readyTerm() != ready {
+	if err != nil || r.leadership.readyTerm() != ready {
 		return 0
 	}
 	return index

@@ -80,7 +80,7 @@ func runOnDisk(b *testing.B, dir string, kind storage.LogKind, use func(*Replica
 	if err != nil {
 		b.Fatal(err)
 	}
-	for r.readyTerm() == 0 {
+	for r.leadership.readyTerm() == 0 {
 		time.Sleep(10 * time.Millisecond)
 	}
 	use(r)

@@ -84,7 +84,7 @@ func (f *replicaFSM) apply(logs []*raft.Log) []any {
 	begun := time.Now()
 	results := f.BatchingFSM.ApplyBatch(logs)
 	f.replica.applying.note(logs[0].Index, last.Index, time.Since(begun))
-	f.replica.committed(entryID{last.Index, last.Term})
+	f.replica.leadership.committed(entryID{last.Index, last.Term})
 	return results
 }
 
