@@ -10,7 +10,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "unknownholder", what: "A replica gets a lease while the next leader may not know that it is a member.",
-		edits: []edit{{"|| r.leadership.changing.Load() > 0 {", "{"}},
+		edits: []edit{{"|| l.leadership.changing.Load() > 0 {", "{"}},
 		nets:  []net{{"TestNobodyGetsALeaseBeforeItIsAMemberForSure"}},
 	},
 	{

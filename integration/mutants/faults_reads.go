@@ -13,7 +13,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "otherterm", what: "A leader takes a follower's question for a confirmation, though the follower is in another term.",
-		edits: []edit{{`if term == ready && r.majorityWith(node) {`, `if r.majorityWith(node) {`}},
+		edits: []edit{{`if term == ready && l.majorityWith(node) {`, `if l.majorityWith(node) {`}},
 		nets:  []net{{"TestSimLeaderTellsTheLatestOnlyWithAMajority"}},
 	},
 	{
@@ -89,21 +89,21 @@ var readFaults = []fault{
 	{
 		name: "notefirst", what: "A leader notes which index a lease demands, and later begins to wait for the holder.",
 		edits: []edit{
-			{`if ready == 0 || !r.holders.grant(`, `noted := r.committedOnDisk()
+			{`if ready == 0 || !l.holders.grant(`, `noted := l.committedOnDisk()
 	time.Sleep(5 * time.Millisecond)
-	if ready == 0 || !r.holders.grant(`},
-			{"r.leadership.readyTerm() != ready {\n\t\treturn 0\n\t}\n\treturn index", "r.leadership.readyTerm() != ready {\n\t\treturn 0\n\t}\n\treturn min(index, noted)"},
+	if ready == 0 || !l.holders.grant(`},
+			{"l.leadership.readyTerm() != ready {\n\t\treturn 0\n\t}\n\treturn index", "l.leadership.readyTerm() != ready {\n\t\treturn 0\n\t}\n\treturn min(index, noted)"},
 		},
 		nets: []net{{"TestALeaseShowsAllThatDidNotWaitForIt"}},
 	},
 	{
 		name: "releaselate", what: "A lease does not demand an entry that is being released, and whose leader has looked at the holders before.",
-		edits: []edit{{`return r.committedOnDisk(), nil`, `return min(r.committedOnDisk(), r.Applied()), nil`}},
+		edits: []edit{{`return l.committedOnDisk(), nil`, `return min(l.committedOnDisk(), l.machine.Applied()), nil`}},
 		nets:  []net{{"TestALeaseShowsAllThatDidNotWaitForIt"}},
 	},
 	{
 		name: "confirmlate", what: "A voter looks at its term, pauses, and then notes that it confirms the leader.",
-		edits: []edit{{"r.confirmations.noteOwn(term, leader, quiet)\n\treturn", "defer r.confirmations.noteOwn(term, leader, quiet)\n\tdefer time.Sleep(10 * time.Second)\n\treturn"}},
+		edits: []edit{{"l.confirmations.noteOwn(term, leader, quiet)\n\treturn", "defer l.confirmations.noteOwn(term, leader, quiet)\n\tdefer time.Sleep(10 * time.Second)\n\treturn"}},
 		nets:  []net{{"TestAVoterNamesAllThatItHasConfirmed"}},
 	},
 	{

@@ -128,38 +128,40 @@ func (l *lifeline) ends(quiet uint64) bool {
 }
 
 // confirm reports whether this replica is in a term, to the leader of that term on another node.
-func (r *Replica) confirm(term uint64, leader string, quiet uint64) bool {
-	r.confirmations.noteOwn(term, leader, quiet)
-	return r.Term() == term
+func (l *readLeases) confirm(term uint64, leader string, quiet uint64) bool {
+	l.confirmations.noteOwn(term, leader, quiet)
+	return l.term() == term
 }
 
 // Vouch returns the replica's term. If the caller tells it to the group's leader, that counts as a
 // confirmation of this term. It returns 0 while the leader is unknown or cold. A cold one gives no lease, but its successor would wait
 // for the end of one.
-func (r *Replica) Vouch() uint64 {
+func (r *Replica) Vouch() uint64 { return r.leases.vouch() }
+
+func (l *readLeases) vouch() uint64 {
 	for {
-		term := r.Term()
-		leader := r.Leader()
-		if r.Term() != term {
+		term := l.term()
+		leader := l.leader()
+		if l.term() != term {
 			continue // it may be the leader of the next term
 		}
-		if leader == "" || r.isCold(leader) {
+		if leader == "" || l.isCold(leader) {
 			return 0
 		}
-		r.confirmations.note(term, leader)
-		if r.Term() == term {
+		l.confirmations.note(term, leader)
+		if l.term() == term {
 			return term
 		}
 	}
 }
 
 // inherit tells holders when the leases of older leaders end.
-func (r *Replica) inherit(term uint64) {
-	ctx, cancel := context.WithTimeout(r.ctx, leaseWait)
+func (l *readLeases) inherit(term uint64) {
+	ctx, cancel := context.WithTimeout(l.ctx, leaseWait)
 	defer cancel()
 	for {
-		confirmed, free, err := r.lastConfirmed(ctx, term)
-		if err == nil && r.holders.inherit(term, confirmed, free) {
+		confirmed, free, err := l.lastConfirmed(ctx, term)
+		if err == nil && l.holders.inherit(term, confirmed, free) {
 			return
 		}
 		if !tasks.Pause(ctx, inheritPause) {
@@ -170,11 +172,11 @@ func (r *Replica) inherit(term uint64) {
 
 // lastConfirmed returns when any voter of a majority has last confirmed a term before this one. It also
 // returns a node without a lease, if all voters name it whose confirmations still matter.
-func (r *Replica) lastConfirmed(ctx context.Context, term uint64) (at time.Time, free string, err error) {
+func (l *readLeases) lastConfirmed(ctx context.Context, term uint64) (at time.Time, free string, err error) {
 	var told survey
-	told.add(r.confirmations.before(term))
-	err = r.majority(ctx, r.voters(), func(ctx context.Context, node string) bool {
-		age, named, ok := r.host.cfg.Confirmed(ctx, node, r.group, term)
+	told.add(l.confirmations.before(term))
+	err = l.majority(ctx, l.voters(), func(ctx context.Context, node string) bool {
+		age, named, ok := l.host.cfg.Confirmed(ctx, node, l.group, term)
 		if ok {
 			told.add(time.Now().Add(-age), named)
 		}
@@ -219,7 +221,7 @@ func (h *Host) Confirmed(group, term uint64) (age time.Duration, free string, ok
 	if r == nil || r.Term() != term {
 		return 0, "", false
 	}
-	at, free := r.confirmations.before(term)
+	at, free := r.leases.confirmations.before(term)
 	return time.Since(at), free, true
 }
 
@@ -228,7 +230,7 @@ func (h *Host) Confirmed(group, term uint64) (age time.Duration, free string, ok
 func (h *Host) Farewell(node string, quiet uint64) {
 	for _, r := range h.replicas.all() {
 		r.holders.farewell(node, quiet)
-		r.confirmations.farewell(node, quiet)
+		r.leases.confirmations.farewell(node, quiet)
 	}
 }
 
@@ -236,6 +238,6 @@ func (h *Host) Farewell(node string, quiet uint64) {
 // connection.
 func (h *Host) DropLeases() {
 	for _, r := range h.replicas.all() {
-		r.leases.drop()
+		r.leases.own.drop()
 	}
 }

@@ -50,12 +50,12 @@ func TestAVoterNamesAllThatItHasConfirmed(t *testing.T) {
 		voter, term := followers[0], leader.Term()
 		time.Sleep(time.Second)
 		asked, answer := time.Now(), make(chan bool, 1)
-		go func() { answer <- voter.confirm(term, leader.node, 0) }()
+		go func() { answer <- voter.leases.confirm(term, leader.node, 0) }()
 		g.stop(leader.node)
 		for voter.Term() == term {
 			time.Sleep(10 * time.Millisecond)
 		}
-		at, _ := voter.confirmations.before(voter.Term())
+		at, _ := voter.leases.confirmations.before(voter.Term())
 		if yes := <-answer; !yes || at.Before(asked) {
 			t.Errorf("the voter has confirmed the old leader (%t) after %v, and named %v to the new one", yes, asked, at)
 		}

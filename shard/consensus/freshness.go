@@ -47,7 +47,7 @@ func newFreshness(m Machine, log *slog.Logger, learn func(context.Context) (uint
 
 // Within calls then when it knows whether the state is fresh enough: whether it shows everything
 // that was acknowledged until a duration before this call.
-func (r *Replica) Within(d time.Duration, then func(fresh bool)) { r.freshness.add(d, then) }
+func (r *Replica) Within(d time.Duration, then func(fresh bool)) { r.leases.freshness.add(d, then) }
 
 // add calls then when it knows whether the state is fresh enough.
 func (f *freshness) add(within time.Duration, then func(fresh bool)) {

@@ -166,7 +166,7 @@ func (h *Host) HearReport(from string, report []byte) error { return h.elections
 // one, or 0.
 func (h *Host) InTerm(c Claim, leader string, quiet uint64) bool {
 	r := h.replicas.of(c.Group)
-	return r != nil && r.confirm(c.Term, leader, quiet)
+	return r != nil && r.leases.confirm(c.Term, leader, quiet)
 }
 
 // confirms asks a voter on another node whether a claim is true.

@@ -24,8 +24,10 @@ type leaseKeeper struct {
 }
 
 // KeepLeases lets all leaders on this node hold their leases for a while. It is cheap enough to call for each request.
-func (r *Replica) KeepLeases() {
-	keeper := &r.host.keeper
+func (r *Replica) KeepLeases() { r.host.wantLeases() }
+
+func (h *Host) wantLeases() {
+	keeper := &h.keeper
 	if !keeper.wanted.Load() {
 		keeper.wanted.Store(true)
 	}
@@ -34,7 +36,7 @@ func (r *Replica) KeepLeases() {
 	}
 	first := keeper.running.CompareAndSwap(false, true)
 	if first {
-		r.host.work.Start(r.host.keepLeases)
+		h.work.Start(h.keepLeases)
 	}
 }
 
@@ -53,11 +55,11 @@ func (h *Host) keepLeases() {
 // renewLeadersLeases leaves out group 0, the meta group, which has no fresh reads.
 func (h *Host) renewLeadersLeases() {
 	now := time.Now()
-	var due []*Replica
+	var due []*readLeases
 	for _, r := range h.replicas.all() {
 		if r.group != 0 && r.Leads() {
-			r.renewed.Store(now.UnixNano())
-			due = append(due, r)
+			r.leases.renewed.Store(now.UnixNano())
+			due = append(due, r.leases)
 		}
 	}
 	if len(due) > 0 {

@@ -53,19 +53,19 @@ func planVoterCalls(ctx context.Context, renewals []*renewal) (first, rest voter
 	first = voterCalls{}
 	rest = voterCalls{}
 	for _, x := range renewals {
-		r := x.replica
-		x.claim.Term = r.leadership.readyTerm()
+		l := x.leases
+		x.claim.Term = l.leadership.readyTerm()
 		if x.claim.Term == 0 {
 			continue
 		}
-		x.lease.index = r.committedOnDisk()
-		r.confirmations.noteOwn(x.claim.Term, r.node, 0) // this replica is one of the majority
-		voters := r.voters()
+		x.lease.index = l.committedOnDisk()
+		l.confirmations.noteOwn(x.claim.Term, l.node, 0) // this replica is one of the majority
+		voters := l.voters()
 		x.missing = len(voters) / 2
-		last := r.confirmers.Load()
+		last := l.confirmers.Load()
 		for _, v := range voters {
 			switch node := nodeOf(v.ID); {
-			case v.ID == r.id:
+			case v.ID == l.id:
 			case last == nil || slices.Contains(*last, node):
 				first[node] = append(first[node], x)
 			default:
@@ -105,8 +105,8 @@ func (reply voterReply) count(ctx context.Context, asking *sync.WaitGroup) {
 		}
 		x.missing--
 		x.confirmers = append(x.confirmers, reply.node)
-		if x.missing == 0 && x.replica.leadership.readyTerm() == x.claim.Term {
-			x.replica.confirmers.Store(&x.confirmers)
+		if x.missing == 0 && x.leases.leadership.readyTerm() == x.claim.Term {
+			x.leases.confirmers.Store(&x.confirmers)
 			asking.Go(func() { x.take(ctx) })
 		}
 	}

@@ -36,9 +36,9 @@ func TestALeaderAsksOnlyTheVotersThatItNeeds(t *testing.T) {
 				answered := tasks.Pause(ctx, delays[node])
 				return []bool{answered && delays[node] != refuses}
 			}
-			leader.leases.drop()
-			leader.host.getLeases([]*Replica{leader})
-			leased := !leader.leases.last().at.IsZero()
+			leader.leases.own.drop()
+			leader.host.getLeases([]*readLeases{leader.leases})
+			leased := !leader.leases.own.last().at.IsZero()
 			if calls.Load() != step.calls || leased != step.leased {
 				t.Errorf("%s: %d calls, lease %t; want %d, %t", step.name, calls.Load(), leased, step.calls, step.leased)
 			}

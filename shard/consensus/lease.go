@@ -2,9 +2,12 @@ package consensus
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // A lease lets a replica answer reads with the latest state, from its own memory and without asking
@@ -20,6 +23,47 @@ const (
 	leaseWait = leaseTime * 105 / 100
 )
 
+// readLeases decides whether this replica may answer a read with the latest state. It gets and grants leases (renewal.go), confirms
+// leaders (confirmations.go), and finds the read index for reads without a lease (readindex.go). Any goroutine may use it.
+type readLeases struct {
+	*instance
+	leadership *leadership
+	holders    *holders               // the leases that this replica has granted; a holder is noted before its index is chosen
+	isCold     func(node string) bool // never nil
+	askIndex   func(ctx context.Context, leader string) (uint64, error)
+
+	own           proofs                   // this replica's lease; the state has reached its index
+	readAt        atomic.Int64             // when a read last needed a lease, in Unix ns; it lags by up to leaseTime/8
+	renewed       atomic.Int64             // when a lease was last asked for, in Unix ns
+	confirmers    atomic.Pointer[[]string] // the other nodes in the majority of its last lease as leader, or nil
+	confirmations confirmations            // each one is noted before this replica gives it
+
+	rounds    *tasks.Rounds[func(index uint64, err error)] // reads that wait for the read index; a round begins after its reads
+	freshness *freshness                                   // for reads that accept a bounded age
+}
+
+func newReadLeases(in *instance, leadership *leadership, holders *holders, c Config, opened time.Time) *readLeases {
+	l := &readLeases{
+		instance:      in,
+		leadership:    leadership,
+		holders:       holders,
+		isCold:        c.IsCold,
+		askIndex:      c.AskIndex,
+		confirmations: confirmations{older: opened}, // before a restart it may have confirmed any term
+	}
+	if l.isCold == nil {
+		l.isCold = func(string) bool { return false }
+	}
+	l.freshness = newFreshness(in.machine, in.log, l.leadersIndex)
+	l.rounds = tasks.NewRounds(l.readRound)
+	return l
+}
+
+func (l *readLeases) close() {
+	l.freshness.rounds.Close()
+	l.rounds.Close()
+}
+
 // Leased reports whether this replica has a lease at the time now, which must be after the reads
 // began. The state must also have reached index. If reads are frequent, Leased asks for a lease in
 // the background, and renews it. A leader does so after a single read, see keeper.go.
@@ -30,18 +74,24 @@ func (r *Replica) Leased(now time.Time) (index uint64, ok bool) {
 	if !r.CaughtUp() {
 		return 0, false
 	}
-	lease, last := r.leases.last(), time.Duration(now.UnixNano()-r.readAt.Load()).Abs() // the system clock may be set back
-	if last > leaseTime/8 {                                                             // more often would cost the processors
-		r.readAt.Store(now.UnixNano())
-		if r.Leads() {
-			r.KeepLeases()
+	return r.leases.use(now)
+}
+
+// use notes a read, and returns the lease for it. It starts a renewal if one is due.
+func (l *readLeases) use(now time.Time) (index uint64, ok bool) {
+	lease := l.own.last()
+	last := time.Duration(now.UnixNano() - l.readAt.Load()).Abs() // the system clock may be set back
+	if last > leaseTime/8 {                                       // more often would cost the processors
+		l.readAt.Store(now.UnixNano())
+		if l.leadership.readyTerm() != 0 {
+			l.host.wantLeases()
 		}
 	}
 	age := lease.age(now)
 	switch {
 	case age <= leaseTime/2:
 	case age <= leaseTime, last > leaseTime/8 && last <= leaseTime: // one read alone is no reason to slow down writes
-		r.renewLeases(now)
+		l.renew(now)
 	}
 	return lease.index, age <= leaseTime
 }
@@ -64,6 +114,6 @@ func (h *Host) ReturnLease(group, term uint64) bool {
 	if r == nil || r.Term() != term {
 		return false
 	}
-	r.leases.drop()
+	r.leases.own.drop()
 	return true
 }

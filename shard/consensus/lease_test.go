@@ -41,7 +41,7 @@ func TestNoLeaseBeforeTheOldLogIsApplied(t *testing.T) {
 		g.start(node)
 		r := g.replicas[node]
 		leased := func() bool {
-			r.leases.prove(r.leases.begin())
+			r.leases.own.prove(r.leases.own.begin())
 			_, ok := r.Leased(time.Now())
 			return ok
 		}
@@ -131,7 +131,7 @@ func TestNobodyAsksForLeasesWithoutReads(t *testing.T) {
 
 func TestLeasesAreRenewedAfterTheSystemClockWasSetBack(t *testing.T) {
 	t.Parallel()
-	var r Replica
+	var r readLeases
 	now := time.Now()
 	r.renewed.Store(now.Add(time.Hour).UnixNano())
 	if first, second := r.renews(now), r.renews(now); !first || second {

@@ -24,20 +24,27 @@ var errManyReads = errors.New("too many linearizable reads are waiting, or the r
 // ReadIndex calls then when the state shows everything that was acknowledged before this call.
 // index is the log index up to which it does. Only the leader can do this. On other replicas the
 // error is ErrNotLeader.
-func (r *Replica) ReadIndex(then func(index uint64, err error)) {
-	if !r.reads.Add(then) {
+func (r *Replica) ReadIndex(then func(index uint64, err error)) { r.leases.readIndex(then) }
+
+func (l *readLeases) readIndex(then func(index uint64, err error)) {
+	added := l.rounds.Add(then)
+	if !added {
 		then(0, errManyReads)
 	}
 }
 
 // AwaitReadIndex is ReadIndex, but waits for the result, or until ctx ends.
 func (r *Replica) AwaitReadIndex(ctx context.Context) (uint64, error) {
+	return r.leases.awaitReadIndex(ctx)
+}
+
+func (l *readLeases) awaitReadIndex(ctx context.Context) (uint64, error) {
 	type outcome struct {
 		index uint64
 		err   error
 	}
 	done := make(chan outcome, 1)
-	r.ReadIndex(func(index uint64, err error) { done <- outcome{index, err} })
+	l.readIndex(func(index uint64, err error) { done <- outcome{index, err} })
 	select {
 	case o := <-done:
 		return o.index, o.err
@@ -50,25 +57,30 @@ func (r *Replica) AwaitReadIndex(ctx context.Context) (uint64, error) {
 // replica leads in that term, the question itself counts as one more vote. In a group of up to
 // three voters that is a majority. The state here may not have applied the index yet.
 func (r *Replica) ReadIndexFor(ctx context.Context, node string, term uint64) (uint64, error) {
-	ready := r.leadership.readyTerm()
+	return r.leases.readIndexFor(ctx, node, term)
+}
+
+func (l *readLeases) readIndexFor(ctx context.Context, node string, term uint64) (uint64, error) {
+	ready := l.leadership.readyTerm()
 	if ready == 0 {
 		return 0, ErrNotLeader
 	}
-	if term == ready && r.majorityWith(node) {
-		if r.confirmations.note(ready, r.node); r.leadership.readyTerm() != ready { // this replica is the other one of the majority
+	if term == ready && l.majorityWith(node) {
+		l.confirmations.note(ready, l.node) // this replica is the other one of the majority
+		if l.leadership.readyTerm() != ready {
 			return 0, ErrNotLeader
 		}
-		return r.committedOnDisk(), nil
+		return l.committedOnDisk(), nil
 	}
-	return r.AwaitReadIndex(ctx)
+	return l.awaitReadIndex(ctx)
 }
 
 // leadersIndex returns the group's read index, on whatever node the leader is.
-func (r *Replica) leadersIndex(ctx context.Context) (uint64, error) {
-	if leader := r.Leader(); leader != r.node {
-		return r.askIndex(ctx, leader)
+func (l *readLeases) leadersIndex(ctx context.Context) (uint64, error) {
+	if leader := l.leader(); leader != l.node {
+		return l.askIndex(ctx, leader)
 	}
-	return r.AwaitReadIndex(ctx)
+	return l.awaitReadIndex(ctx)
 }
 
 // Visible returns the last index whose entry this leader can have shown to anybody. leads is false at other replicas. Only a lease
@@ -83,13 +95,15 @@ func (r *Replica) Visible() (index uint64, leads bool) {
 }
 
 // readRound answers the reads that wait.
-func (r *Replica) readRound(ctx context.Context, waiting []func(uint64, error)) {
-	fresh, lease := r.freshness.begin(), r.leases.begin()
-	index, err := r.learnIndex(ctx)
+func (l *readLeases) readRound(ctx context.Context, waiting []func(uint64, error)) {
+	fresh := l.freshness.begin()
+	lease := l.own.begin()
+	index, err := l.learnIndex(ctx)
 	if err == nil {
-		fresh.index, lease.index = index, index
-		r.freshness.prove(fresh)
-		r.leases.prove(lease)
+		fresh.index = index
+		lease.index = index
+		l.freshness.prove(fresh)
+		l.own.prove(lease)
 	}
 	for _, then := range waiting {
 		then(index, err)
@@ -98,22 +112,22 @@ func (r *Replica) readRound(ctx context.Context, waiting []func(uint64, error)) 
 
 // learnIndex returns an index that was committed when it was called, and that the state has
 // reached.
-func (r *Replica) learnIndex(ctx context.Context) (uint64, error) {
+func (l *readLeases) learnIndex(ctx context.Context) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
 	defer cancel()
-	term := r.leadership.readyTerm()
+	term := l.leadership.readyTerm()
 	if term == 0 {
 		return 0, ErrNotLeader
 	}
-	index := r.committedOnDisk()
-	r.confirmations.noteOwn(term, r.node, 0) // this replica is one of the majority
-	if err := r.confirmedBy(ctx, r.voters(), term); err != nil {
+	index := l.committedOnDisk()
+	l.confirmations.noteOwn(term, l.node, 0) // this replica is one of the majority
+	if err := l.confirmedBy(ctx, l.voters(), term); err != nil {
 		return 0, err
 	}
-	if r.leadership.readyTerm() != term {
+	if l.leadership.readyTerm() != term {
 		return 0, ErrNotLeader
 	}
-	if err := r.machine.Wait(ctx, index); err != nil {
+	if err := l.machine.Wait(ctx, index); err != nil {
 		return 0, fmt.Errorf("the state machine did not reach index %d: %w", index, err)
 	}
 	return index, nil

@@ -14,47 +14,48 @@ type Claim struct{ Group, Term uint64 }
 
 // renewal is a lease that a replica is about to get.
 type renewal struct {
-	replica *Replica
-	claim   Claim
-	lease   proof
+	leases *readLeases
+	claim  Claim
+	lease  proof
 
 	// If the replica leads:
 	missing    int      // confirmations
 	confirmers []string // the nodes that have given one
 }
 
-// renewLeases gets a lease in the background, for this replica and for all others here that use theirs.
-func (r *Replica) renewLeases(now time.Time) {
-	if !r.renews(now) {
+// renew gets a lease in the background, for this replica and for all others here that use theirs.
+func (l *readLeases) renew(now time.Time) {
+	if !l.renews(now) {
 		return
 	}
-	due := []*Replica{r}
-	for _, other := range r.host.replicas.all() {
-		if other.usesLease(now) && other.renews(now) {
-			due = append(due, other)
+	due := []*readLeases{l}
+	for _, other := range l.host.replicas.all() {
+		if other.leases.inUse(now) && other.leases.renews(now) {
+			due = append(due, other.leases)
 		}
 	}
-	r.host.work.Start(func() { r.host.getLeases(due) })
+	l.host.work.Start(func() { l.host.getLeases(due) })
 }
 
 // renews reports whether the caller has to ask for a lease. Nobody else has done so lately.
-func (r *Replica) renews(now time.Time) bool {
-	last := r.renewed.Load()
-	return time.Duration(now.UnixNano()-last).Abs() > leaseTime/8 && r.renewed.CompareAndSwap(last, now.UnixNano())
+func (l *readLeases) renews(now time.Time) bool {
+	last := l.renewed.Load()
+	return time.Duration(now.UnixNano()-last).Abs() > leaseTime/8 && l.renewed.CompareAndSwap(last, now.UnixNano())
 }
 
-// usesLease reports whether this replica has a lease, not a new one, and is read from.
-func (r *Replica) usesLease(now time.Time) bool {
-	age := r.leases.last().age(now)
-	return age > leaseTime/4 && age <= leaseTime && time.Duration(now.UnixNano()-r.readAt.Load()).Abs() < leaseTime
+// inUse reports whether this replica has a lease, not a new one, and is read from.
+func (l *readLeases) inUse(now time.Time) bool {
+	age := l.own.last().age(now)
+	return age > leaseTime/4 && age <= leaseTime && time.Duration(now.UnixNano()-l.readAt.Load()).Abs() < leaseTime
 }
 
-func (h *Host) getLeases(due []*Replica) {
+func (h *Host) getLeases(due []*readLeases) {
 	ctx, cancel := context.WithTimeout(h.ctx, leaseTime)
 	defer cancel()
 	byLeader := map[string][]*renewal{}
-	for _, r := range due {
-		x, leader := &renewal{replica: r, claim: Claim{Group: r.group}, lease: r.leases.begin()}, r.Leader()
+	for _, l := range due {
+		x := &renewal{leases: l, claim: Claim{Group: l.group}, lease: l.own.begin()}
+		leader := l.leader()
 		byLeader[leader] = append(byLeader[leader], x)
 	}
 	var asking sync.WaitGroup
@@ -73,7 +74,7 @@ func (h *Host) getLeases(due []*Replica) {
 // askLeader asks for leases of groups that another node leads.
 func (h *Host) askLeader(ctx context.Context, leader string, renewals []*renewal, asking *sync.WaitGroup) {
 	for _, x := range renewals {
-		x.claim.Term = x.replica.Vouch()
+		x.claim.Term = x.leases.vouch()
 	}
 	for i, index := range h.cfg.Lease(ctx, leader, claims(renewals)) {
 		if x := renewals[i]; index != 0 {
@@ -93,8 +94,8 @@ func claims(renewals []*renewal) []Claim {
 
 // take gives the replica its lease when its state has reached the index.
 func (x *renewal) take(ctx context.Context) {
-	if x.replica.machine.Wait(ctx, x.lease.index) == nil {
-		x.replica.leases.prove(x.lease)
+	if x.leases.machine.Wait(ctx, x.lease.index) == nil {
+		x.leases.own.prove(x.lease)
 	}
 }
 
@@ -108,27 +109,27 @@ func (h *Host) GrantLeases(ctx context.Context, node string, claims []Claim, qui
 	var granting sync.WaitGroup
 	for i, c := range claims {
 		if r := h.replicas.of(c.Group); r != nil {
-			granting.Go(func() { indexes[i] = r.grantLease(ctx, node, c.Term, quiet) })
+			granting.Go(func() { indexes[i] = r.leases.grant(ctx, node, c.Term, quiet) })
 		}
 	}
 	granting.Wait()
 	return indexes
 }
 
-func (r *Replica) grantLease(ctx context.Context, node string, term, quiet uint64) uint64 {
-	lags, probe := r.holders.laggards.check(node)
+func (l *readLeases) grant(ctx context.Context, node string, term, quiet uint64) uint64 {
+	lags, probe := l.holders.laggards.check(node)
 	if probe {
-		r.nudge()
+		l.nudge()
 	}
 	if lags {
 		return 0
 	}
-	ready := r.leadership.readyTerm()
-	if ready == 0 || !r.holders.grant(ready, node, quiet) || r.leadership.changing.Load() > 0 {
+	ready := l.leadership.readyTerm()
+	if ready == 0 || !l.holders.grant(ready, node, quiet) || l.leadership.changing.Load() > 0 {
 		return 0
 	}
-	index, err := r.ReadIndexFor(ctx, node, term)
-	if err != nil || r.leadership.readyTerm() != ready {
+	index, err := l.readIndexFor(ctx, node, term)
+	if err != nil || l.leadership.readyTerm() != ready {
 		return 0
 	}
 	return index
