@@ -139,7 +139,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "wakeskips", what: "A waking replica misses an entry behind its snapshot.",
-		edits: []edit{{`r.applyOwnLog(applied+1, skipped)`, `r.applyOwnLog(applied+2, skipped)`}},
+		edits: []edit{{`c.applyOwnLog(applied+1, skipped)`, `c.applyOwnLog(applied+2, skipped)`}},
 		nets:  []net{{"TestSimMemoryCopiesChangeWhileClientsWrite"}},
 	},
 	{

@@ -30,6 +30,12 @@ const (
 
 // coldLog is what a cold replica has in place of a state. Any goroutine may use it.
 type coldLog struct {
+	*instance
+	compactor *compactor
+	commits   *commitGuard
+	dormant   *atomic.Pointer[Dormancy] // the replica's; waking clears it before cold
+	woken     func()                    // is called under mu, and must not block
+
 	cold   atomic.Bool // changes under mu
 	waking atomic.Bool
 	// received is the index of the last snapshot from a leader. The entries before it may never have been committed.
@@ -57,26 +63,26 @@ func (r *Replica) Cold() bool { return r.coldLog.cold.Load() }
 func (r *Replica) Waking() bool { return r.coldLog.waking.Load() }
 
 // Reached is Applied, or what a cold replica would have applied.
-func (r *Replica) Reached() uint64 {
-	c := &r.coldLog
+func (r *Replica) Reached() uint64 { return r.coldLog.reached() }
+
+func (c *coldLog) reached() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.cold.Load() {
 		return c.skipped
 	}
-	return r.Applied()
+	return c.machine.Applied()
 }
 
 // skip counts committed entries. It returns false if the replica has woken, and must apply them.
-func (r *Replica) skip(logs []*raft.Log) bool {
+func (c *coldLog) skip(logs []*raft.Log) bool {
 	sizes := make([]int64, len(logs))
 	var total int64
 	for i, entry := range logs {
-		sizes[i] = r.commandBytes(entry)
+		sizes[i] = c.commandBytes(entry)
 		total += sizes[i]
 	}
-	longestStep := min(stepEntries, int64(r.compactor.snapshotAfter()/8))
-	c := &r.coldLog
+	longestStep := min(stepEntries, int64(c.compactor.snapshotAfter()/8))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.cold.Load() {
@@ -85,21 +91,21 @@ func (r *Replica) skip(logs []*raft.Log) bool {
 	for i, entry := range logs {
 		c.addLocked(entry.Index, sizes[i], longestStep)
 	}
-	r.compactor.applied.count(int64(len(logs)), total)
-	r.host.snapshots.logs.add(replayCost(int64(len(logs)), total))
-	r.commits.commit(logs)
+	c.compactor.applied.count(int64(len(logs)), total)
+	c.host.snapshots.logs.add(replayCost(int64(len(logs)), total))
+	c.commits.commit(logs)
 	return true
 }
 
 // commandBytes reads an entry of lazyLogs only if the store does not know its size.
-func (r *Replica) commandBytes(entry *raft.Log) int64 {
+func (c *coldLog) commandBytes(entry *raft.Log) int64 {
 	if string(entry.Extensions) != leftOut {
 		return int64(len(entry.Data))
 	}
-	if stored := r.store.EntryBytes(entry.Index); stored > 0 {
+	if stored := c.store.EntryBytes(entry.Index); stored > 0 {
 		return max(stored-entryOverhead, 0)
 	}
-	return readEntryBytes(r.logs, entry.Index) - entryOverhead
+	return readEntryBytes(c.logs, entry.Index) - entryOverhead
 }
 
 func (c *coldLog) addLocked(index uint64, bytes, longestStep int64) {
@@ -157,7 +163,7 @@ var ErrSeeded = errors.New("the replica has only the seed of its group")
 // WakeFromDisk loads the snapshot of a cold replica, and applies its log. It must not be called twice. After an error, the replica
 // must be opened again.
 func (r *Replica) WakeFromDisk() error {
-	c := &r.coldLog
+	c := r.coldLog
 	c.waking.Store(true)
 	defer c.waking.Store(false)
 	r.fetcher.storing.Lock() // a fetch gives up when it sees waking
@@ -169,12 +175,17 @@ func (r *Replica) WakeFromDisk() error {
 	if seed != nil {
 		return ErrSeeded
 	}
+	return c.wake()
+}
+
+// wake loads the state. It begins again if Raft installs a snapshot meanwhile.
+func (c *coldLog) wake() error {
 	for {
 		c.mu.Lock()
 		installs := c.installs
 		c.mu.Unlock()
-		err := r.replayOwnFiles(installs)
-		if err == nil || r.ctx.Err() != nil || !c.installedSince(installs) {
+		err := c.replayOwnFiles(installs)
+		if err == nil || c.ctx.Err() != nil || !c.installedSince(installs) {
 			return err
 		}
 	}
@@ -186,17 +197,17 @@ func (c *coldLog) installedSince(installs int) bool {
 	return c.installs != installs
 }
 
-func (r *Replica) replayOwnFiles(installs int) error {
-	applied, err := r.loadOwnSnapshot()
+func (c *coldLog) replayOwnFiles(installs int) error {
+	applied, err := c.loadOwnSnapshot()
 	if err != nil {
 		return err
 	}
 	for {
-		skipped, err := r.endWakeAt(applied, installs)
+		skipped, err := c.endWakeAt(applied, installs)
 		if err != nil || skipped == applied {
 			return err
 		}
-		if err := r.applyOwnLog(applied+1, skipped); err != nil {
+		if err := c.applyOwnLog(applied+1, skipped); err != nil {
 			return err
 		}
 		applied = skipped
@@ -204,25 +215,24 @@ func (r *Replica) replayOwnFiles(installs int) error {
 }
 
 // loadOwnSnapshot returns the snapshot's index, or 0 if there is none.
-func (r *Replica) loadOwnSnapshot() (uint64, error) {
-	state, index, bytes, err := r.OpenSnapshot()
+func (c *coldLog) loadOwnSnapshot() (uint64, error) {
+	state, index, bytes, err := c.openSnapshot()
 	if err != nil || index == 0 {
 		return 0, err
 	}
 	defer state.Close()
-	r.large.Unload() // the state of an earlier try
-	untilClosed := pacedReader{state, func(int) error { return r.ctx.Err() }}
-	if err := r.machine.Restore(io.NopCloser(untilClosed)); err != nil {
+	c.large.Unload() // the state of an earlier try
+	untilClosed := pacedReader{state, func(int) error { return c.ctx.Err() }}
+	if err := c.machine.Restore(io.NopCloser(untilClosed)); err != nil {
 		return 0, err
 	}
-	r.compactor.stateIndex.Store(r.Applied())
-	r.compactor.saved.Store(&savedSnapshot{index: index, bytes: bytes, state: r.stateBytes()})
+	c.compactor.stateIndex.Store(c.machine.Applied())
+	c.compactor.saved.Store(&savedSnapshot{index: index, bytes: bytes, state: c.stateBytes()})
 	return index, nil
 }
 
 // endWakeAt returns the last entry that was skipped. If that is the applied one, the replica is awake from now on.
-func (r *Replica) endWakeAt(applied uint64, installs int) (skipped uint64, err error) {
-	c := &r.coldLog
+func (c *coldLog) endWakeAt(applied uint64, installs int) (skipped uint64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.installs != installs {
@@ -234,27 +244,27 @@ func (r *Replica) endWakeAt(applied uint64, installs int) (skipped uint64, err e
 	}
 	if applied == c.skipped {
 		c.steps = nil
-		r.dormant.Store(nil)
+		c.dormant.Store(nil)
 		c.cold.Store(false)
-		r.leadership.changed.Send()
+		c.woken()
 	}
 	return c.skipped, nil
 }
 
 // applyOwnLog applies the entries that Raft would pass to the machine.
-func (r *Replica) applyOwnLog(first, last uint64) error {
+func (c *coldLog) applyOwnLog(first, last uint64) error {
 	for index := first; index <= last; index++ {
-		if err := r.ctx.Err(); err != nil {
+		if err := c.ctx.Err(); err != nil {
 			return err
 		}
 		entry := new(raft.Log)
-		if err := r.logs.GetLog(index, entry); err != nil {
+		if err := c.logs.GetLog(index, entry); err != nil {
 			return err
 		}
 		if entry.Type != raft.LogCommand && entry.Type != raft.LogConfiguration {
 			continue
 		}
-		result := r.machine.ApplyBatch([]*raft.Log{entry})[0]
+		result := c.machine.ApplyBatch([]*raft.Log{entry})[0]
 		if err, halted := result.(error); halted {
 			return err
 		}

@@ -18,6 +18,17 @@
 //   - A replica that has lost its data does not vote.
 //   - A dormant replica stores the log and votes, but serves nobody: see dormant.go and cold.go.
 //
+// # Parts of a replica
+//
+// A Replica connects these parts (replica.go). They share the instance of Raft (instance.go), and each owns its other fields:
+//
+//   - leadership knows whether the replica may act as the leader (leadership.go, handover.go, change.go).
+//   - readLeases knows whether it may answer a read (lease.go, renewal.go, confirmations.go, readindex.go).
+//   - holders makes writes wait for the replicas that have a lease (holders.go).
+//   - compactor writes snapshots, and scrubber reads them again (compact.go, scrub.go).
+//   - coldLog stands in for the state of a cold replica (cold.go). Its fetcher copies snapshots from others (fetch.go, lender.go).
+//   - wakeups sends a snapshot to a dormant replica (dormant.go).
+//
 // # Faults of hashicorp/raft
 //
 // The group's Raft is hashicorp/raft v1.7.3. Only shard/storage, transport/peer and raftfsm know it

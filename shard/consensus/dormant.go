@@ -86,6 +86,8 @@ func (r *Replica) StayDormantAtNextStart() error {
 
 // wakeups sends the leader's snapshot to dormant replicas. It serves one at a time, because a replica stores no entries meanwhile.
 type wakeups struct {
+	*instance
+
 	mu      sync.Mutex
 	to      raft.ServerID // the last one that has asked
 	term    uint64
@@ -107,7 +109,7 @@ func (r *Replica) Wake(node string) error {
 		return ErrNotLeader
 	case i < 0:
 		return fmt.Errorf("node %s has no vote in group %d", node, r.group)
-	case !r.snapshotWakes():
+	case !r.wakeups.snapshotWakes():
 		r.Snapshot()
 		return errors.New("the leader has no current snapshot yet")
 	case !r.wakeups.begin(voters[i].ID, term):
@@ -119,12 +121,12 @@ func (r *Replica) Wake(node string) error {
 
 // snapshotWakes reports whether the newest snapshot suits a dormant replica. It must have the present members: Raft takes these from a
 // snapshot, and does not look again at the entries that it has.
-func (r *Replica) snapshotWakes() bool {
-	if !r.large.MaySnapshot() || r.large.SnapshotOutdated() {
+func (w *wakeups) snapshotWakes() bool {
+	if !w.large.MaySnapshot() || w.large.SnapshotOutdated() {
 		return false
 	}
-	metas, err := r.store.Snapshots.List()
-	members := r.raft.GetConfiguration()
+	metas, err := w.store.Snapshots.List()
+	members := w.raft.GetConfiguration()
 	if err != nil || len(metas) == 0 || members.Error() != nil {
 		return false
 	}
@@ -170,8 +172,9 @@ func (w *wakeups) note(id raft.ServerID, sending bool) bool {
 
 // answerForDormant answers an append in place of a follower that waits for a snapshot. The answer says that its log is empty. A seeded
 // group's log does not begin at 1, so Raft sends its snapshot.
-func (r *Replica) answerForDormant(id raft.ServerID, request *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) bool {
-	if !r.wakeups.take(id, request.Term) || !r.snapshotWakes() {
+func (w *wakeups) answerForDormant(id raft.ServerID, request *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) bool {
+	waits := w.take(id, request.Term)
+	if !waits || !w.snapshotWakes() {
 		return false
 	}
 	*answer = raft.AppendEntriesResponse{Term: request.Term, NoRetryBackoff: true}

@@ -33,9 +33,13 @@ const (
 	partTries = 3
 )
 
-// fetcher does that for one replica.
+// fetcher replaces the snapshot of one cold replica by that of a warm one.
 type fetcher struct {
-	replica *Replica
+	*instance
+	compactor *compactor
+	scrubber  *scrubber
+	coldLog   *coldLog
+
 	storing sync.Mutex // held during a fetch, and while the replica wakes
 
 	// Only maintain uses these.
@@ -53,16 +57,15 @@ type offer struct {
 
 // maintain is called at every beat.
 func (f *fetcher) maintain() {
-	r := f.replica
-	c := r.compactor
-	damaged := r.scrubbing.damaged.Load()
-	if c.running.Load() || r.Waking() || !c.hasUnsaved() && !damaged {
+	c := f.compactor
+	damaged := f.scrubber.damaged.Load()
+	if c.running.Load() || f.coldLog.waking.Load() || !c.hasUnsaved() && !damaged {
 		return
 	}
 	entries := c.applied.entries.Load()
 	pause := fetchPause
 	switch {
-	case r.host.disk.short.Load() && f.cannotWait(f.own().bytes):
+	case f.host.disk.short.Load() && f.cannotWait(f.own().bytes):
 		pause = 0
 	case entries == f.entries && !damaged:
 		pause = idlePause
@@ -75,7 +78,6 @@ func (f *fetcher) maintain() {
 }
 
 func (f *fetcher) look() {
-	r := f.replica
 	offers := f.askOthers()
 	wanted := slices.DeleteFunc(slices.Clone(offers), func(o offer) bool { return !f.wants(o.StoredSnapshot) })
 	if len(wanted) == 0 && len(offers) > 0 && f.cannotWait(max(offers[0].Size, f.own().bytes)) {
@@ -88,35 +90,33 @@ func (f *fetcher) look() {
 		begun := time.Now()
 		err := f.fetch(o)
 		if err == nil {
-			r.log.Debug("snapshot fetched", "peer", o.node, "index", o.Index, "bytes", o.Size, "duration", time.Since(begun))
+			f.log.Debug("snapshot fetched", "peer", o.node, "index", o.Index, "bytes", o.Size, "duration", time.Since(begun))
 			return
 		}
-		if r.ctx.Err() != nil || r.Waking() {
+		if f.ctx.Err() != nil || f.coldLog.waking.Load() {
 			return
 		}
-		r.log.Info("a cold replica could not fetch a snapshot, and tries again", "peer", o.node, "err", err)
-		tasks.Pause(r.ctx, fetchPause)
+		f.log.Info("a cold replica could not fetch a snapshot, and tries again", "peer", o.node, "err", err)
+		tasks.Pause(f.ctx, fetchPause)
 	}
 }
 
 // request asks for a newer snapshot than the one offered, unless this replica has yet to reach that one.
 func (f *fetcher) request(o offer) {
-	r := f.replica
-	if o.Index <= r.Reached() {
-		_, _ = r.host.cfg.AskSnapshot(r.ctx, o.node, SnapshotCall{Group: r.group, Take: true}) // the next look repeats it
+	if o.Index <= f.coldLog.reached() {
+		_, _ = f.host.cfg.AskSnapshot(f.ctx, o.node, SnapshotCall{Group: f.group, Take: true}) // the next look repeats it
 	}
 }
 
 // askOthers returns the offers of the voters that are awake. The leader's comes last, since its node has most work.
 func (f *fetcher) askOthers() (offers []offer) {
-	r := f.replica
-	leader := r.Leader()
-	nodes := slices.DeleteFunc(r.Voters(), func(node string) bool { return node == r.node || node == leader })
-	if leader != "" && leader != r.node {
+	leader := f.leader()
+	nodes := slices.DeleteFunc(f.voterNodes(), func(node string) bool { return node == f.node || node == leader })
+	if leader != "" && leader != f.node {
 		nodes = append(nodes, leader)
 	}
 	for _, node := range nodes {
-		answer, err := r.host.cfg.AskSnapshot(r.ctx, node, SnapshotCall{Group: r.group})
+		answer, err := f.host.cfg.AskSnapshot(f.ctx, node, SnapshotCall{Group: f.group})
 		if err == nil && answer.Awake {
 			offers = append(offers, offer{answer.Snapshot, node})
 		}
@@ -125,7 +125,7 @@ func (f *fetcher) askOthers() (offers []offer) {
 }
 
 func (f *fetcher) own() savedSnapshot {
-	if saved := f.replica.compactor.saved.Load(); saved != nil {
+	if saved := f.compactor.saved.Load(); saved != nil {
 		return *saved
 	}
 	return savedSnapshot{}
@@ -133,15 +133,14 @@ func (f *fetcher) own() savedSnapshot {
 
 // wants takes a snapshot whose digest no second replica has confirmed only if the log cannot wait any longer.
 func (f *fetcher) wants(s StoredSnapshot) bool {
-	r := f.replica
 	own := f.own()
-	if s.Index == 0 || s.Index < own.index || s.Index > r.Reached() {
+	if s.Index == 0 || s.Index < own.index || s.Index > f.coldLog.reached() {
 		return false
 	}
-	if r.scrubbing.damaged.Load() {
+	if f.scrubber.damaged.Load() {
 		return true
 	}
-	replaced := r.coldLog.upTo(s.Index)
+	replaced := f.coldLog.upTo(s.Index)
 	switch {
 	case s.Index == own.index:
 		return false
@@ -156,7 +155,7 @@ func (f *fetcher) wants(s StoredSnapshot) bool {
 
 // isDue reports whether entries are worth so many snapshots of a size.
 func (f *fetcher) isDue(replaced logStep, size, times int64) bool {
-	if after := f.replica.host.cfg.SnapshotAfter; after != 0 && replaced.entries >= times*int64(after) {
+	if after := f.host.cfg.SnapshotAfter; after != 0 && replaced.entries >= times*int64(after) {
 		return true
 	}
 	return replaced.diskBytes() >= times*max(size, leastFetch)
@@ -164,28 +163,26 @@ func (f *fetcher) isDue(replaced logStep, size, times int64) bool {
 
 // relieves reports whether the node lacks disk space or memory, and a snapshot of a size would free enough.
 func (f *fetcher) relieves(replaced logStep, size int64) bool {
-	r := f.replica
 	gain := replaced.diskBytes() + f.own().bytes - size
-	freesDisk := r.host.disk.short.Load() && gain >= max(size/worthShare, leastGain)
-	return freesDisk || replaced.entries >= mostTrailing && r.host.exceedsLogMemory(r.logs)
+	freesDisk := f.host.disk.short.Load() && gain >= max(size/worthShare, leastGain)
+	return freesDisk || replaced.entries >= mostTrailing && f.host.exceedsLogMemory(f.logs)
 }
 
 // cannotWait reports whether the replica needs a snapshot of about a size sooner than the others take one by themselves.
 func (f *fetcher) cannotWait(size int64) bool {
-	r := f.replica
-	return r.scrubbing.damaged.Load() || f.relieves(r.coldLog.upTo(math.MaxUint64), size)
+	return f.scrubber.damaged.Load() || f.relieves(f.coldLog.upTo(math.MaxUint64), size)
 }
 
 func (f *fetcher) isSeed() bool {
-	seed, _ := loadDormancy(f.replica.store) // the scrub finds a damaged store
+	seed, _ := loadDormancy(f.store) // the scrub finds a damaged store
 	return seed != nil
 }
 
 // fits prevents a fetch that would fill the disk, and then fail. It warns once.
 func (f *fetcher) fits(s StoredSnapshot) bool {
-	lacking := s.Size - f.replica.host.room().Snapshots
+	lacking := s.Size - f.host.room().Snapshots
 	if lacking > 0 && !f.warned {
-		f.replica.log.Warn(noRoomForSnapshot, "bytes", lacking)
+		f.log.Warn(noRoomForSnapshot, "bytes", lacking)
 	}
 	f.warned = lacking > 0
 	return lacking <= 0
@@ -193,24 +190,23 @@ func (f *fetcher) fits(s StoredSnapshot) bool {
 
 // fetch checks a snapshot while it stores it, and then shortens the log.
 func (f *fetcher) fetch(o offer) error {
-	r := f.replica
 	locked := f.storing.TryLock()
 	if !locked {
 		return errWaking
 	}
 	defer f.storing.Unlock()
-	if !r.Cold() {
+	if !f.coldLog.cold.Load() {
 		return errWaking
 	}
 	if err := f.checkTerm(o.StoredSnapshot); err != nil {
 		return err
 	}
-	if err := f.store(o); err != nil {
+	if err := f.download(o); err != nil {
 		return err
 	}
-	c := r.compactor
+	c := f.compactor
 	trailing := c.setTrailing()
-	replaced := r.coldLog.forget(o.Index)
+	replaced := f.coldLog.forget(o.Index)
 	c.applied.count(-replaced.entries, -replaced.bytes)
 	c.noteSaved(o.Size)
 	return c.removeUpTo(o.Index, trailing)
@@ -221,7 +217,7 @@ func (f *fetcher) checkTerm(s StoredSnapshot) error {
 		return nil
 	}
 	var last raft.Log
-	if err := f.replica.logs.GetLog(s.Index, &last); err != nil {
+	if err := f.logs.GetLog(s.Index, &last); err != nil {
 		return fmt.Errorf("read entry %d: %w", s.Index, err)
 	}
 	if last.Term != s.Term {
@@ -230,18 +226,17 @@ func (f *fetcher) checkTerm(s StoredSnapshot) error {
 	return nil
 }
 
-func (f *fetcher) store(o offer) error {
-	r := f.replica
+func (f *fetcher) download(o offer) error {
 	members, err := decodeMembers(o.Members)
 	if err != nil {
 		return err
 	}
-	sink, err := r.store.Snapshots.Create(raft.SnapshotVersionMax, o.Index, o.Term, members, o.MembersIndex, addressBook{})
+	sink, err := f.store.Snapshots.Create(raft.SnapshotVersionMax, o.Index, o.Term, members, o.MembersIndex, addressBook{})
 	if err != nil {
 		return err
 	}
-	parts := &partReader{replica: r, offer: o}
-	index, err := r.large.VerifySnapshot(io.TeeReader(parts, sink))
+	parts := &partReader{fetcher: f, offer: o}
+	index, err := f.large.VerifySnapshot(io.TeeReader(parts, sink))
 	if err == nil && (index > o.Index || parts.offset != o.Size) {
 		err = fmt.Errorf("it ends with entry %d after %d bytes, not with %d after %d", index, parts.offset, o.Index, o.Size)
 	}
@@ -256,12 +251,11 @@ func (f *fetcher) store(o offer) error {
 
 // checkNewest fails if the store has kept another snapshot instead: one that Raft has installed, or one with damaged metadata.
 func (f *fetcher) checkNewest(id string) error {
-	r := f.replica
-	metas, err := r.store.Snapshots.List()
+	metas, err := f.store.Snapshots.List()
 	if err != nil || len(metas) > 0 && metas[0].ID == id {
 		return err
 	}
-	files, onDisk := r.store.Snapshots.(scrubbedFiles)
+	files, onDisk := f.store.Snapshots.(scrubbedFiles)
 	if onDisk && len(metas) > 0 && !isNamedAfterItsEntry(metas[0]) {
 		files.Discard()
 	}
@@ -272,7 +266,7 @@ var errWaking = errors.New("the replica is waking")
 
 // partReader reads the snapshot of another node, at the pace of this node's snapshots.
 type partReader struct {
-	replica *Replica
+	fetcher *fetcher
 	offer
 	offset int64
 	rest   []byte
@@ -290,16 +284,16 @@ func (p *partReader) Read(b []byte) (int, error) {
 }
 
 func (p *partReader) next() (err error) {
-	r := p.replica
+	f := p.fetcher
 	if p.offset >= p.Size {
 		return io.EOF
 	}
-	if r.Waking() {
+	if f.coldLog.waking.Load() {
 		return errWaking
 	}
 	var answer SnapshotAnswer
 	for range partTries {
-		answer, err = r.host.cfg.AskSnapshot(r.ctx, p.node, SnapshotCall{Group: r.group, ID: p.ID, Offset: p.offset})
+		answer, err = f.host.cfg.AskSnapshot(f.ctx, p.node, SnapshotCall{Group: f.group, ID: p.ID, Offset: p.offset})
 		if err == nil {
 			break
 		}
@@ -309,7 +303,7 @@ func (p *partReader) next() (err error) {
 	}
 	p.rest = answer.Part
 	p.offset += int64(len(p.rest))
-	pace := &r.host.snapshots
-	pace.pace.Wait(r.ctx, len(p.rest), max(pace.perSecond(), float64(pace.hurried())))
-	return r.ctx.Err()
+	pace := &f.host.snapshots
+	pace.pace.Wait(f.ctx, len(p.rest), max(pace.perSecond(), float64(pace.hurried())))
+	return f.ctx.Err()
 }

@@ -155,10 +155,10 @@ func TestDamageHurriesASnapshotThatWaitsForItsTurn(t *testing.T) {
 		followers[0].host.turn.claims.Add(1)
 		leader.compactor.snapshot(inTurn)
 		leader.store.Snapshots.(scrubbedFiles).Discard()
-		leader.scrub(time.Hour)
+		leader.scrubber.scrub(time.Hour)
 		found := leader.Status().SnapshotDamaged
 		time.Sleep(time.Second)
-		leader.scrub(time.Hour)
+		leader.scrubber.scrub(time.Hour)
 		if !found || leader.Status().SnapshotDamaged || g.written.Load() != 2 {
 			t.Errorf("found: %t, still damaged: %t, after %d snapshots; want it repaired by the second", found, leader.Status().SnapshotDamaged, g.written.Load())
 		}

@@ -51,7 +51,7 @@ func (h *Host) AnswerSnapshot(node string, c SnapshotCall) SnapshotAnswer {
 	case r == nil || r.Dormant() != nil:
 		return SnapshotAnswer{}
 	case c.ID != "":
-		return SnapshotAnswer{Awake: true, Part: r.loans.read(r, node, c.ID, c.Offset)}
+		return SnapshotAnswer{Awake: true, Part: r.loans.read(node, c.ID, c.Offset)}
 	case c.Take:
 		r.Snapshot()
 	}
@@ -60,7 +60,7 @@ func (h *Host) AnswerSnapshot(node string, c SnapshotCall) SnapshotAnswer {
 
 func (r *Replica) storedSnapshot() StoredSnapshot {
 	metas, err := r.store.Snapshots.List()
-	if err != nil || len(metas) == 0 || r.scrubbing.damaged.Load() {
+	if err != nil || len(metas) == 0 || r.scrubber.damaged.Load() {
 		return StoredSnapshot{}
 	}
 	m := metas[0]
@@ -74,6 +74,8 @@ func (r *Replica) storedSnapshot() StoredSnapshot {
 // loans are the snapshots that other nodes are reading. They stay open, or a slow fetch would never end while this replica takes
 // further snapshots.
 type loans struct {
+	*instance
+
 	mu     sync.Mutex
 	byNode map[string]*loan
 }
@@ -87,11 +89,11 @@ type loan struct {
 }
 
 // read returns a part that follows the last one, or that one again. It returns nil for any other, and after an error.
-func (ls *loans) read(r *Replica, node, id string, offset int64) []byte {
+func (ls *loans) read(node, id string, offset int64) []byte {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if offset == 0 {
-		ls.openLocked(r, node, id)
+		ls.openLocked(node, id)
 	}
 	l := ls.byNode[node]
 	if l == nil || l.id != id {
@@ -110,12 +112,12 @@ func (ls *loans) read(r *Replica, node, id string, offset int64) []byte {
 	return l.part
 }
 
-func (ls *loans) openLocked(r *Replica, node, id string) {
+func (ls *loans) openLocked(node, id string) {
 	ls.endLocked(node)
-	if r.ctx.Err() != nil { // nobody would close it
+	if ls.ctx.Err() != nil { // nobody would close it
 		return
 	}
-	_, state, err := r.store.Snapshots.Open(id)
+	_, state, err := ls.store.Snapshots.Open(id)
 	if err != nil {
 		return
 	}

@@ -36,7 +36,7 @@ func (t replicationTransport) AppendEntries(id raft.ServerID, addr raft.ServerAd
 	if isHeartbeat(request) { // it has nothing of the log, and its backoff is short
 		return t.releasedTransport.AppendEntries(id, addr, request, answer)
 	}
-	if t.replica.answerForDormant(id, request, answer) {
+	if t.replica.wakeups.answerForDormant(id, request, answer) {
 		return nil
 	}
 	entries, err := loadEntries(t.logs, request.Entries)
@@ -86,7 +86,7 @@ func (t replicationTransport) InstallSnapshot(id raft.ServerID, addr raft.Server
 	}
 	if err != nil {
 		t.awaitFollower(id, addr, request.RPCHeader, request.Term)
-		t.replica.scrubbing.suspected.Store(true)
+		t.replica.scrubber.suspected.Store(true)
 	}
 	return err
 }

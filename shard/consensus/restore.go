@@ -66,7 +66,7 @@ func (f *replicaFSM) await(index uint64) bool {
 // skip returns false if the replica has woken meanwhile.
 func (f *replicaFSM) skip(logs []*raft.Log) bool {
 	ready := f.await(logs[len(logs)-1].Index)
-	return !ready || f.replica.skip(logs)
+	return !ready || f.replica.coldLog.skip(logs)
 }
 
 func (f *replicaFSM) apply(logs []*raft.Log) []any {

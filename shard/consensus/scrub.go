@@ -27,10 +27,14 @@ const (
 	scrubSpeed   = 16 << 20
 )
 
-// scrubbing is what a replica knows about its snapshot.
-type scrubbing struct {
-	damaged   atomic.Bool
-	suspected atomic.Bool // a follower has not taken it
+// scrubber checks the snapshot of one replica, and has a damaged one replaced.
+type scrubber struct {
+	*instance
+	compactor *compactor
+	replica   compactedReplica
+
+	damaged   atomic.Bool // stays true until a snapshot has been read without an error
+	suspected atomic.Bool // a follower has not taken the snapshot, so the next scrub reads it
 
 	// The host's scrub owns these.
 	meta      *raft.SnapshotMeta // as it was first seen, or nil
@@ -55,48 +59,46 @@ func (h *Host) scrub() {
 		}
 		period := min(time.Duration(bytes/scrubRate)*time.Second, longestScrub)
 		for _, r := range h.replicas.all() {
-			r.scrub(period)
+			r.scrubber.scrub(period)
 		}
 	}
 }
 
 // scrub reads the snapshot if that was last done a period ago.
-func (r *Replica) scrub(period time.Duration) {
-	ctx, cancel := context.WithCancel(r.ctx)
+func (s *scrubber) scrub(period time.Duration) {
+	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
-	defer context.AfterFunc(r.host.ctx, cancel)()
-	s := &r.scrubbing
-	if s.read.IsZero() && !r.Cold() {
+	defer context.AfterFunc(s.host.ctx, cancel)()
+	if s.read.IsZero() && !s.replica.Cold() {
 		s.read = time.Now() // by the start
 	}
-	if r.Dormant() != nil && !r.Cold() {
+	if s.replica.Dormant() != nil && !s.replica.Cold() {
 		return
 	}
-	meta, err := r.unchangedSnapshot()
+	meta, err := s.unchangedSnapshot()
 	suspected := s.suspected.Swap(false)
-	due := !r.compactor.running.Load() && (s.damaged.Load() || time.Since(s.read) >= period) // otherwise it is about to be replaced
+	due := !s.compactor.running.Load() && (s.damaged.Load() || time.Since(s.read) >= period) // otherwise it is about to be replaced
 	if err == nil && meta != nil && (suspected || due) {
-		err = r.readSnapshot(ctx, meta.ID)
+		err = s.readSnapshot(ctx, meta.ID)
 		s.read = time.Now()
 	}
-	newest, _ := r.unchangedSnapshot()
+	newest, _ := s.unchangedSnapshot()
 	switch replaced := !reflect.DeepEqual(meta, newest); {
 	case ctx.Err() != nil || replaced:
 	case err != nil:
-		r.rewriteSnapshot(ctx, err)
+		s.rewriteSnapshot(ctx, err)
 	case s.damaged.Load() && due:
-		r.noteRepaired()
+		s.noteRepaired()
 	}
 }
 
 // unchangedSnapshot returns the newest snapshot, or nil if the replica has never had one.
-func (r *Replica) unchangedSnapshot() (*raft.SnapshotMeta, error) {
-	s := &r.scrubbing
-	metas, err := r.store.Snapshots.List()
+func (s *scrubber) unchangedSnapshot() (*raft.SnapshotMeta, error) {
+	metas, err := s.store.Snapshots.List()
 	switch {
 	case err != nil:
 		return nil, err
-	case len(metas) == 0 && r.raft.Stats()["last_snapshot_index"] == "0":
+	case len(metas) == 0 && s.raft.Stats()["last_snapshot_index"] == "0":
 		return nil, nil
 	case len(metas) == 0:
 		return nil, errSnapshotChanged
@@ -115,69 +117,68 @@ func isNamedAfterItsEntry(meta *raft.SnapshotMeta) bool {
 	return strings.HasPrefix(meta.ID, fmt.Sprintf("%d-%d-", meta.Term, meta.Index))
 }
 
-func (r *Replica) readSnapshot(ctx context.Context, id string) error {
-	if files, onDisk := r.store.Snapshots.(scrubbedFiles); onDisk {
+func (s *scrubber) readSnapshot(ctx context.Context, id string) error {
+	if files, onDisk := s.store.Snapshots.(scrubbedFiles); onDisk {
 		files.Uncache(id) // so that the disk is read
 	}
-	meta, state, err := r.store.Snapshots.Open(id)
+	meta, state, err := s.store.Snapshots.Open(id)
 	if err != nil {
 		return err
 	}
 	defer state.Close()
 	paced := &scrubReader{ctx: ctx, source: state, begun: time.Now()}
-	_, err = r.large.VerifySnapshot(paced)
+	_, err = s.large.VerifySnapshot(paced)
 	if err == nil && paced.bytes != meta.Size {
 		return errSnapshotChanged
 	}
 	return err
 }
 
-func (r *Replica) rewriteSnapshot(ctx context.Context, damage error) {
-	s := &r.scrubbing
+func (s *scrubber) rewriteSnapshot(ctx context.Context, damage error) {
 	known := s.damaged.Swap(true)
 	if !known {
-		r.log.Warn("the snapshot is damaged, and is written anew; check the disk", "err", damage)
+		s.log.Warn("the snapshot is damaged, and is written anew; check the disk", "err", damage)
 	}
-	if r.Cold() { // it fetches one
+	if s.replica.Cold() { // it fetches one
 		return
 	}
-	if r.compactor.running.Load() {
-		r.Snapshot() // hurries it
+	if s.compactor.running.Load() {
+		s.compactor.request() // hurries it
 		return
 	}
-	if !r.CaughtUp() || !r.large.MaySnapshot() {
+	if !s.replica.CaughtUp() || !s.large.MaySnapshot() {
 		return
 	}
-	applied := r.Applied()
+	applied := s.machine.Applied()
 	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
 	defer cancel()
-	r.askForEntry(ctx) // Raft takes no snapshot without a new one
-	if r.machine.Wait(ctx, applied+1) != nil {
+	s.askForEntry(ctx) // Raft takes no snapshot without a new one
+	if s.machine.Wait(ctx, applied+1) != nil {
 		return
 	}
-	files, onDisk := r.store.Snapshots.(scrubbedFiles)
-	if onDisk && s.rewritten && !r.compactor.failed.Load() {
+	files, onDisk := s.store.Snapshots.(scrubbedFiles)
+	if onDisk && s.rewritten && !s.compactor.failed.Load() {
 		files.Discard() // its metadata claims a later index, so Raft has deleted the new one instead
 	}
 	s.rewritten = true
-	r.compactor.snapshot(atOnce)
+	s.compactor.snapshot(atOnce)
 }
 
-func (r *Replica) noteRepaired() {
-	if files, onDisk := r.store.Snapshots.(scrubbedFiles); onDisk {
+func (s *scrubber) noteRepaired() {
+	if files, onDisk := s.store.Snapshots.(scrubbedFiles); onDisk {
 		files.RemoveDiscarded()
 	}
-	r.scrubbing.rewritten = false
-	r.scrubbing.damaged.Store(false)
-	r.log.Info("the snapshot is sound again")
+	s.rewritten = false
+	s.damaged.Store(false)
+	s.log.Info("the snapshot is sound again")
 }
 
-func (r *Replica) askForEntry(ctx context.Context) {
-	switch leader := r.Leader(); {
-	case leader == r.node:
-		r.host.AppendBlank(ctx, r.group)
-	case leader != "" && r.host.cfg.AskBlank != nil:
-		r.host.cfg.AskBlank(ctx, leader, r.group)
+func (s *scrubber) askForEntry(ctx context.Context) {
+	switch leader := s.leader(); {
+	case leader == s.node:
+		s.host.AppendBlank(ctx, s.group)
+	case leader != "" && s.host.cfg.AskBlank != nil:
+		s.host.cfg.AskBlank(ctx, leader, s.group)
 	}
 }
 

@@ -49,7 +49,7 @@ func TestADamagedSnapshotIsWrittenAnew(t *testing.T) {
 			r := g.replicas[node]
 			r.host.cfg.AskBlank = func(ctx context.Context, _ string, group uint64) { leader.host.AppendBlank(ctx, group) }
 			time.Sleep(5 * time.Second)
-			r.scrub(0)
+			r.scrubber.scrub(0)
 			dirs, _ := filepath.Glob(filepath.Join(filepath.Dir(t.TempDir()), "*", node, "groups", "*", "snapshots", "*"))
 			if len(dirs) != 1 || r.Status().SnapshotDamaged {
 				t.Fatalf("before %s: snapshots %v, damaged %t; want one sound one", name, dirs, r.Status().SnapshotDamaged)
@@ -57,13 +57,13 @@ func TestADamagedSnapshotIsWrittenAnew(t *testing.T) {
 			if err := damage(dirs[0]); err != nil {
 				t.Fatal(err)
 			}
-			r.scrub(0)
+			r.scrubber.scrub(0)
 			if !r.Status().SnapshotDamaged {
 				t.Fatalf("%s is not found", name)
 			}
 			for range 2 {
 				time.Sleep(time.Second)
-				r.scrub(0)
+				r.scrubber.scrub(0)
 			}
 			if r.Status().SnapshotDamaged {
 				t.Fatalf("%s is not repaired", name)

@@ -38,7 +38,7 @@ func (r *Replica) Status() Status {
 	return Status{
 		SnapshotBytes: r.fetcher.own().bytes,
 		Role:          role, Term: r.Term(), Commit: r.raft.CommitIndex(), Applied: r.Applied(), Voters: voters,
-		WriteError: r.store.WriteError(), SnapshotDamaged: r.scrubbing.damaged.Load(),
+		WriteError: r.store.WriteError(), SnapshotDamaged: r.scrubber.damaged.Load(),
 		Stalled: role == Leader && r.stall.stalledAt(r.raft.CommitIndex()),
 	}
 }
