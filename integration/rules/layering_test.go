@@ -166,7 +166,7 @@ func testMayImport(folder, imported string) bool {
 
 // knowRaft are the folders that may import hashicorp/raft: the first one runs it, the others share
 // types with it. The simulations in integration forge its messages.
-var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/sharedlog", "transport/peer", "raftfsm", "internal/released", "internal/transfer/archive"}
+var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/sharedlog", "shard/storage/internal/wal", "shard/storage/internal/checksum", "transport/peer", "raftfsm", "internal/released", "internal/transfer/archive"}
 
 func TestOnlyConsensusKnowsRaft(t *testing.T) {
 	parallelInRoot(t)

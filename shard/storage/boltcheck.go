@@ -31,6 +31,18 @@ func readBolt(path string) (r boltReader, err error) {
 	return r, err
 }
 
+// readCheckedBolt is readBolt after checkBolt.
+func readCheckedBolt(path string) (_ *bbolt.DB, close func(), _ error) {
+	if err := checkBolt(path); err != nil {
+		return nil, nil, err
+	}
+	db, err := readBolt(path)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return db.DB, db.close, nil
+}
+
 // close releases the lock first. Bolt leaves that to the closing of the descriptor, of which a process that is just being started has a copy.
 func (r boltReader) close() {
 	unlock(r.file)

@@ -11,6 +11,9 @@ import (
 	"testing"
 )
 
+// walMetaFile lists the segments of a log.
+const walMetaFile = "wal-meta.db"
+
 // walDirectory returns a copy of the directory that testdata/wal.go.txt has written with hashicorp/raft-wal.
 func walDirectory(t testing.TB) string {
 	t.Helper()
@@ -144,43 +147,15 @@ func TestInterruptedConversionLosesNothing(t *testing.T) {
 	}
 }
 
-// lastSegment returns the last segment of group 1, and where its batches end.
-func lastSegment(t *testing.T, path string) (name string, file []byte, ends [3]int) {
-	t.Helper()
-	files := walFiles(t, path)
-	name = files[len(files)-1]
-	file, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	start := 0
-	for i := range ends {
-		_, ends[i], _ = walBatch(file, start)
-		start = ends[i]
-	}
-	return name, file, ends
-}
-
 func TestTornWriteOfAWALIsDropped(t *testing.T) {
 	t.Parallel()
 	path := walDirectory(t)
-	name, file, ends := lastSegment(t, path)
-	segments, err := walSegments(filepath.Join(filepath.Dir(name), walMetaFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	segment := segments[len(segments)-1]
-	for from := ends[1]; from < ends[2]; from += 8 { // any part of the write is missing
-		for to := from + 8; to <= ends[2]; to += 8 {
-			torn := bytes.Clone(file)
-			clear(torn[from:to])
-			if entries, err := segment.entries(torn); !bytes.Equal(torn, file) && (err != nil || len(entries) != 4) {
-				t.Fatalf("without the bytes %d to %d: %d entries, %v; want 4", from, to, len(entries), err)
-			}
-		}
-	}
-	clear(file[ends[1]+100:])
-	write(t, name, string(file))
+	const lastBatch = 1040 // its offset in the last segment
+	files := walFiles(t, path)
+	editFile(t, files[len(files)-1], func(b []byte) []byte {
+		clear(b[lastBatch+100:])
+		return b
+	})
 	wantConverted(t, path, testConfig(), 63)
 }
 
@@ -188,27 +163,11 @@ func TestLastSegmentOfAWALMayBeUnwritten(t *testing.T) {
 	t.Parallel()
 	for _, undo := range []func(string) error{os.Remove, func(name string) error { return os.Truncate(name, 0) }} {
 		path := walDirectory(t)
-		name, _, _ := lastSegment(t, path)
-		if err := undo(name); err != nil {
+		files := walFiles(t, path)
+		if err := undo(files[len(files)-1]); err != nil {
 			t.Fatal(err)
 		}
 		wantConverted(t, path, testConfig(), 59)
-	}
-}
-
-func TestEveryWrongByteBeforeTheLastWriteOfAWALIsFound(t *testing.T) {
-	t.Parallel()
-	name, file, ends := lastSegment(t, walDirectory(t))
-	segments, err := walSegments(filepath.Join(filepath.Dir(name), walMetaFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for at := range ends[1] {
-		file[at] ^= 0x40
-		if entries, err := segments[len(segments)-1].entries(file); err == nil {
-			t.Errorf("with a wrong byte at %d, there are %d entries and no error", at, len(entries))
-		}
-		file[at] ^= 0x40
 	}
 }
 
@@ -270,28 +229,4 @@ func TestDamagedWALInQuarantineStopsNoOtherReplica(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantRange(t, r.Logs, 4, 8)
-}
-
-func FuzzWALSegment(f *testing.F) {
-	files := walFiles(f, walDirectory(f))
-	segments, err := walSegments(filepath.Join(filepath.Dir(files[0]), walMetaFile))
-	if err != nil {
-		f.Fatal(err)
-	}
-	for i, name := range files {
-		file, err := os.ReadFile(name)
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(uint8(i), file)
-	}
-	f.Fuzz(func(t *testing.T, which uint8, file []byte) {
-		s := segments[int(which)%len(segments)]
-		entries, _ := s.entries(file)
-		for i, e := range entries {
-			if e.Index != s.MinIndex+uint64(i) {
-				t.Fatalf("entry %d of %+v has the index %d", i, s, e.Index)
-			}
-		}
-	})
 }

@@ -13,8 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/hashicorp/raft"
-
+	"github.com/ringraft/ringraft/shard/storage/internal/wal"
 	"github.com/ringraft/ringraft/shard/storage/sharedlog"
 )
 
@@ -53,8 +52,9 @@ func (d *Dir) copyWALs(ctx context.Context, replicas []ReplicaID) error {
 	if err != nil {
 		return err
 	}
+	converter := wal.NewConverter(wal.Config{OpenBolt: readCheckedBolt, Damaged: damaged})
 	for _, id := range replicas {
-		err = d.copyWAL(ctx, id, log)
+		err = converter.Copy(ctx, d.walDir(id), log, sharedlog.ID(id))
 		if _, quarantined := d.Quarantined(id.Group); quarantined && errors.Is(err, ErrDamaged) {
 			err = log.Drop(sharedlog.ID(id)) // the replica never serves again, and must not keep the others from starting
 		}
@@ -66,22 +66,6 @@ func (d *Dir) copyWALs(ctx context.Context, replicas []ReplicaID) error {
 		return errors.Join(err, os.RemoveAll(dir)) // it may have filled the disk
 	}
 	return nil
-}
-
-func (d *Dir) copyWAL(ctx context.Context, id ReplicaID, log *sharedlog.Log) error {
-	if err := log.Create(sharedlog.ID(id)); err != nil {
-		return err
-	}
-	view, err := log.View(sharedlog.ID(id))
-	if err != nil {
-		return err
-	}
-	return readWAL(d.walDir(id), func(entries []*raft.Log) error {
-		if err := context.Cause(ctx); err != nil || len(entries) == 0 {
-			return err
-		}
-		return view.StoreLogs(entries)
-	})
 }
 
 // becomeShared records that the shared log counts.

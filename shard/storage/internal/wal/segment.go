@@ -1,4 +1,4 @@
-package storage
+package wal
 
 // A segment of a log of the kind wal, as hashicorp/raft-wal v0.4.1 wrote it. All numbers are little-endian.
 //
@@ -19,20 +19,21 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/sys/fields"
+	"github.com/ringraft/ringraft/shard/storage/internal/checksum"
 )
 
 const (
-	walMagic       = 0x58eb6b0d
-	walHeaderBytes = 32
-	walFrameBytes  = 8 // of a frame without its payload
+	magic       = 0x58eb6b0d
+	headerBytes = 32
+	frameBytes  = 8 // of a frame without its payload
 
-	walEntryFrame  = 1
-	walIndexFrame  = 2 // lists the offsets of a full segment's entries
-	walCommitFrame = 3
+	entryFrame  = 1
+	indexFrame  = 2 // lists the offsets of a full segment's entries
+	commitFrame = 3
 )
 
-// walSegment is what wal-meta.db says about a segment.
-type walSegment struct {
+// segment is what wal-meta.db says about a segment.
+type segment struct {
 	ID        uint64
 	BaseIndex uint64 // of the first entry in the file
 	MinIndex  uint64 // entries before it were deleted
@@ -41,19 +42,19 @@ type walSegment struct {
 	SizeLimit int // bytes that were allocated before the first write
 }
 
-func (s walSegment) name() string { return fmt.Sprintf("%020d-%016x.wal", s.BaseIndex, s.ID) }
+func (s segment) name() string { return fmt.Sprintf("%020d-%016x.wal", s.BaseIndex, s.ID) }
 
-func (s walSegment) header() []byte {
+func (s segment) header() []byte {
 	var b []byte
-	for _, word := range []uint64{walMagic, s.BaseIndex, s.ID, s.Codec} {
+	for _, word := range []uint64{magic, s.BaseIndex, s.ID, s.Codec} {
 		b = binary.LittleEndian.AppendUint64(b, word)
 	}
 	return b
 }
 
 // entries returns the entries of the file that belong to the log. They share its memory.
-func (s walSegment) entries(file []byte) ([]*raft.Log, error) {
-	all, end := walBatches(file)
+func (s segment) entries(file []byte) ([]*raft.Log, error) {
+	all, end := readBatches(file)
 	if len(all) > 0 && !bytes.HasPrefix(file, s.header()) {
 		return nil, errors.New("its header is that of another segment")
 	}
@@ -72,16 +73,16 @@ func (s walSegment) entries(file []byte) ([]*raft.Log, error) {
 	if len(file) < s.SizeLimit && !allZero(file) {
 		return nil, fmt.Errorf("it has %d of %d bytes", len(file), s.SizeLimit)
 	}
-	if !walTorn(file, end) {
+	if !isTorn(file, end) {
 		return nil, fmt.Errorf("entry %d has a wrong checksum, and later writes follow it", next)
 	}
 	return all[s.MinIndex-s.BaseIndex:], nil
 }
 
-// walBatches returns the entries of the intact batches at the start of a file, and where these end.
-func walBatches(file []byte) (entries []*raft.Log, end int) {
+// readBatches returns the entries of the intact batches at the start of a file, and where these end.
+func readBatches(file []byte) (entries []*raft.Log, end int) {
 	for {
-		batch, next, intact := walBatch(file, end)
+		batch, next, intact := readBatch(file, end)
 		if !intact {
 			return entries, end
 		}
@@ -89,47 +90,47 @@ func walBatches(file []byte) (entries []*raft.Log, end int) {
 	}
 }
 
-// walBatch reads the batch at start. The first one includes the header. end is behind its commit frame, or 0 if it has none.
-func walBatch(file []byte, start int) (entries []*raft.Log, end int, intact bool) {
+// readBatch reads the batch at start. The first one includes the header. end is behind its commit frame, or 0 if it has none.
+func readBatch(file []byte, start int) (entries []*raft.Log, end int, intact bool) {
 	intact = true
-	for at := max(start, walHeaderBytes); at+walFrameBytes <= len(file); {
+	for at := max(start, headerBytes); at+frameBytes <= len(file); {
 		kind, number := binary.LittleEndian.Uint32(file[at:]), binary.LittleEndian.Uint32(file[at+4:])
-		if kind == walCommitFrame {
-			return entries, at + walFrameBytes, intact && number == crc32.Checksum(file[start:at], crc32.MakeTable(crc32.Castagnoli))
+		if kind == commitFrame {
+			return entries, at + frameBytes, intact && number == crc32.Checksum(file[start:at], crc32.MakeTable(crc32.Castagnoli))
 		}
-		at += walFrameBytes
-		if kind != walEntryFrame && kind != walIndexFrame || int64(number) > int64(len(file)-at) {
+		at += frameBytes
+		if kind != entryFrame && kind != indexFrame || int64(number) > int64(len(file)-at) {
 			break
 		}
-		if kind == walEntryFrame {
-			e, ok := decodeWALEntry(file[at : at+int(number)])
+		if kind == entryFrame {
+			e, ok := decodeEntry(file[at : at+int(number)])
 			entries, intact = append(entries, e), intact && ok
 		}
-		at += (int(number) + walFrameBytes - 1) / walFrameBytes * walFrameBytes
+		at += (int(number) + frameBytes - 1) / frameBytes * frameBytes
 	}
 	return nil, 0, false
 }
 
-// walTorn reports whether all from start on can be one write that a crash has interrupted. Such a write was never acknowledged. A batch
+// isTorn reports whether all from start on can be one write that a crash has interrupted. Such a write was never acknowledged. A batch
 // was written only after the one before it was on disk, so anything behind a bad batch means damage.
-func walTorn(file []byte, start int) bool {
-	if _, end, _ := walBatch(file, start); end != 0 {
+func isTorn(file []byte, start int) bool {
+	if _, end, _ := readBatch(file, start); end != 0 {
 		return allZero(file[end:])
 	}
-	for at := max(start, walHeaderBytes) + walFrameBytes; at < len(file); at += walFrameBytes {
-		if entries, _, intact := walBatch(file, at); intact && len(entries) > 0 {
+	for at := max(start, headerBytes) + frameBytes; at < len(file); at += frameBytes {
+		if entries, _, intact := readBatch(file, at); intact && len(entries) > 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// decodeWALEntry decodes index, term and type as varints, data and extensions with their lengths, and the time. The extensions end
+// decodeEntry decodes index, term and type as varints, data and extensions with their lengths, and the time. The extensions end
 // with our own checksum.
-func decodeWALEntry(b []byte) (e *raft.Log, ok bool) {
+func decodeEntry(b []byte) (e *raft.Log, ok bool) {
 	r := fields.Reader{B: b}
 	e = &raft.Log{Index: r.Uint(), Term: r.Uint(), Type: raft.LogType(r.Uint()), Data: r.Bytes(), Extensions: r.Bytes()}
-	return e, e.AppendedAt.UnmarshalBinary(r.Rest()) == nil && removeChecksum(e)
+	return e, e.AppendedAt.UnmarshalBinary(r.Rest()) == nil && checksum.Remove(e)
 }
 
 func allZero(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
