@@ -115,7 +115,7 @@ soak:
 	done | xargs -n3 -P64 sh -c \
 		'cd $$2 && "$$out/$$2/test" -test.v -test.run "^$$0$$" -soak $(SOAK) $(if $(LOG),-log $(LOG)) >"$$out/$$0-$$1.log" 2>&1'; status=$$?; \
 	{ echo "soak of $(SOAK), $$(date -u +%FT%TZ), commit $$(git describe --always --dirty)"; \
-	cat soak-out/*.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{seed:'; } | tee soak-out/report.txt; exit $$status
+	cat soak-out/*.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{Seed:'; } | tee soak-out/report.txt; exit $$status
 
 # month does WEEKS of an operator's routine work on a nearly full cluster, while job libraries use it. SEED repeats an order, and 0 draws
 # one. WITNESS=1 makes one node a witness after the upgrade. It needs npm, micromamba and git's history.
