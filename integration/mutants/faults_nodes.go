@@ -62,7 +62,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "wrongstamp", what: "A leader stamps entries by its own system clock.",
-		edits: []edit{{`now := clock + scales.LogOffset`, `now := g.time.Reading().System.Milliseconds() + scales.LogOffset`}},
+		edits: []edit{{`now := clock + scales.LogOffset`, `now := g.TimeSource.Reading().System.Milliseconds() + scales.LogOffset`}},
 		nets:  []net{{"TestSimAWrongClockStampsNoEntry"}},
 	},
 	{
