@@ -1,7 +1,3 @@
-// Package checksum protects the entries of logs that have no checksum per entry: those of the kinds bolt and wal.
-//
-// [Append] adds it before an entry is stored, and [Remove] verifies it after a read. It is the last eight bytes of the entry's
-// extensions. It is a part of the stored format, and must not change.
 package checksum
 
 import (
