@@ -4,6 +4,7 @@ keep_variables() { export -p >variables.new && mv variables.new variables; }
 
 # ringraft notes the pids of dev and of nodes. A node uses its certificate, if it has one.
 ringraft() {
+	# shellcheck disable=SC2016 # the inner shell expands it
 	local note='echo $$ >"$0.pid"; exec "$PROGRAM" "$@"'
 	case $1 in
 	dev) sh -c "$note" dev "$@" --base-port "$BASE" ;;
@@ -20,6 +21,7 @@ curl() { command curl --silent --show-error --noproxy '*' "$@"; }
 real_redis() { (exec -a redis-server redis-check-rdb --bind 127.0.0.1 --port "$1" --save '' --dbfilename redis.rdb --repl-diskless-sync-delay 0); }
 
 # node NUMBER FLAG… runs a node.
+# shellcheck disable=SC2046 # place prints several flags
 node() { ringraft server --id "n$1" $(place "$1") "${@:2}"; }
 
 # cluster NODES GROUPS runs a new cluster.
@@ -52,6 +54,7 @@ next() { while read -r line; do [[ $line != *$1* ]] || { echo "$line" && return;
 # stub NAME [LINE] makes a program of the reader.
 stub() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
 
+# shellcheck source=/dev/null # keep_variables writes it
 [ ! -f variables ] || . ./variables
 unset SHLVL
 set -a

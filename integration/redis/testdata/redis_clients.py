@@ -5,9 +5,9 @@ import sys
 import threading
 
 import redis
+from redis.cluster import ClusterNode, RedisCluster
 
 HOUR = 3600
-from redis.cluster import ClusterNode, RedisCluster
 
 
 def connect(address):
