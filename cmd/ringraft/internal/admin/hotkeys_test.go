@@ -45,7 +45,11 @@ func TestHotKeysAreShown(t *testing.T) {
 	if key, _ := doc.Keys[0].KeyBytes(); string(key) != "a\nb" || doc.Keys[0].Reads == 0 || doc.Keys[0].Writes != 0 || len(doc.Keys[0].Nodes) == 0 {
 		t.Errorf("%+v", doc)
 	}
-	if o := s.Run(t, "hotkeys"); !strings.Contains(o.Out, `a\nb  `) {
+	o := s.Run(t, "hotkeys")
+	for strings.Contains(o.Err, "no key is hot") && !t.Failed() { // each second is counted anew, and a slow one has too few reads
+		o = s.Run(t, "hotkeys")
+	}
+	if !strings.Contains(o.Out, `a\nb  `) {
 		t.Errorf("%+v", o)
 	}
 }
