@@ -39,23 +39,6 @@ func ProgramWith(t testing.TB, files map[string]string) string {
 	return buildOnce(t, fmt.Sprint(files), func() (string, error) { return build(files) })
 }
 
-// ProgramAt is [Program] for an earlier commit. It skips the test if git does not have the commit.
-// Go's cache of test results does not notice if a name such as HEAD^ moves.
-func ProgramAt(t testing.TB, commit string) string {
-	t.Helper()
-	hash, err := inRoot("git", "rev-parse", "--verify", "--quiet", commit+"^{commit}")
-	if err != nil {
-		t.Skipf("there is no commit %s to build: %v", commit, err)
-	}
-	return buildOnce(t, hash, func() (string, error) {
-		files, err := changedSince(strings.TrimSpace(hash))
-		if err != nil {
-			return "", err
-		}
-		return build(files)
-	})
-}
-
 // RemovePrograms removes all programs that this process has built.
 func RemovePrograms() {
 	for dir := range scratch.Range {
@@ -116,19 +99,6 @@ func writeOverlay(path string, files map[string]string) error {
 		return err
 	}
 	return os.WriteFile(path, list, 0o600)
-}
-
-// changedSince returns the old contents of the files that differ from a commit. Tests are no part of the program.
-func changedSince(commit string) (map[string]string, error) {
-	changed, diffErr := inRoot("git", "diff", "--name-only", "--no-renames", commit)
-	added, listErr := inRoot("git", "ls-files", "--others", "--exclude-standard")
-	files := map[string]string{}
-	for _, name := range strings.Fields(changed + added) {
-		if !strings.HasSuffix(name, "_test.go") {
-			files[name], _ = inRoot("git", "show", commit+":"+name) // "" for a file that the commit lacks
-		}
-	}
-	return files, errors.Join(diffErr, listErr)
 }
 
 // noteSources makes the cached result of this test process depend on the program. Go records the files of the tested module that a
