@@ -108,6 +108,7 @@ func TestTheLargestHolderIsToldWhyItEnds(t *testing.T) {
 				if _, err := io.WriteString(small, bulks("MULTI")+bulks("SET", "k", half[:500<<10])); err != nil {
 					t.Fatal(err)
 				}
+				_ = large.SetReadDeadline(time.Now().Add(time.Minute)) // it fails only if the connection has ended
 				answer, err := io.ReadAll(large)
 				if err != nil || !strings.HasPrefix(string(answer), tc.want) || !strings.Contains(string(answer), "clients hold more than") {
 					t.Errorf("the larger one was told %.100q, %v", answer, err)
