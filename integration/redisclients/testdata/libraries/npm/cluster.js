@@ -12,8 +12,18 @@ const client = quiet(new Cluster(ADDRESS.split(","), {
 }));
 const keys = Array.from({ length: 12 }, (_, k) => `ioredis:${k}`);
 
+// ioredis groups commands by its slot map, and checks the groups a tick later. If it has reloaded the map meanwhile, it sends nothing.
+async function pipelinedAdd(key, member) {
+  try {
+    return await client.sadd(key, member);
+  } catch (error) {
+    if (!error.message.includes("same slots allocation group")) throw error;
+    return client.sadd(key, member);
+  }
+}
+
 async function add(member) {
-  await Promise.all(keys.slice(2).map((key) => client.sadd(key, member)));
+  await Promise.all(keys.slice(2).map((key) => pipelinedAdd(key, member)));
   await client.multi().sadd(keys[0], member).exec();
   await client.eval("return redis.call('sadd', KEYS[1], ARGV[1])", 1, keys[1], member);
   const sizes = [];
