@@ -12,13 +12,15 @@ const client = quiet(new Cluster(ADDRESS.split(","), {
 }));
 const keys = Array.from({ length: 12 }, (_, k) => `ioredis:${k}`);
 
-// ioredis groups commands by its slot map, and checks the groups a tick later. If it has reloaded the map meanwhile, it sends nothing.
+// While its slot map changes, ioredis can refuse an automatic pipeline of its own. It then sends none of those commands.
 async function pipelinedAdd(key, member) {
   try {
     return await client.sadd(key, member);
   } catch (error) {
     if (!error.message.includes("same slots allocation group")) throw error;
-    return client.sadd(key, member);
+    const [[failure, added]] = await client.pipeline().sadd(key, member).exec(); // alone, so it needs no group
+    if (failure) throw failure;
+    return added;
   }
 }
 
