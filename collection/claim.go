@@ -127,7 +127,8 @@ func (s stream) claim(g group, x *consumer, id entryID, k claim, out *nested) (c
 		p.times++
 	}
 	s.setPending(g, p, before)
-	if x.active = s.Now; k.onlyID {
+	x.active = s.Now
+	if k.onlyID {
 		out.id(id)
 	} else {
 		s.appendEntry(out, id, fields)

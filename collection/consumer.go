@@ -33,7 +33,8 @@ func (s stream) findConsumer(g group, name []byte) (x consumer, found bool) {
 
 // consumer returns a member of a group, which it makes if there is none. It was seen now: setConsumer notes that.
 func (s stream) consumer(g group, name []byte) (x consumer, existed bool) {
-	if x, existed = s.findConsumer(g, name); !existed {
+	x, existed = s.findConsumer(g, name)
+	if !existed {
 		x.number = s.nextMade()
 		s.setConsumer(x)
 	}

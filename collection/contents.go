@@ -46,7 +46,9 @@ func (c anyCollection) contents(cursor []byte, limit int) {
 			next = last
 			break
 		}
-		if looked, last = looked+1, key[1:]; c.Type == Hash && c.hash().ending() > 0 && c.hash().hasEnded(key[elementHead:]) {
+		looked++
+		last = key[1:]
+		if c.Type == Hash && c.hash().ending() > 0 && c.hash().hasEnded(key[elementHead:]) {
 			continue
 		}
 		n++

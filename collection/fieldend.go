@@ -115,7 +115,8 @@ func (h hash) field(field []byte) (value []byte, found bool) {
 		}
 		return h.textOf(e.value), true
 	}
-	if value, found = h.Get(h.fieldKey(field)); found && h.ending() > 0 && h.hasEnded(field) {
+	value, found = h.Get(h.fieldKey(field))
+	if found && h.ending() > 0 && h.hasEnded(field) {
 		return nil, false
 	}
 	return value, found
@@ -131,7 +132,8 @@ func (h hash) setField(field, value []byte, same bool) (replaced bool) {
 		h.expand()
 	}
 	if h.ending() > 0 {
-		if _, replaced = h.field(field); !replaced || !same {
+		_, replaced = h.field(field)
+		if !replaced || !same {
 			h.setEnd(field, 0)
 		}
 		h.putElement(h.fieldKey(field), value, smallHash)

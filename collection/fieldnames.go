@@ -48,7 +48,8 @@ func (s stream) shareNames(fields nested) storedFields {
 		names, stored = appendSized(names, name.Text), appendSized(stored, value.Text)
 	}
 	var ok bool
-	if stored[0], ok = s.nameList(names); !ok {
+	stored[0], ok = s.nameList(names)
+	if !ok {
 		return storedFields(fields)
 	}
 	return stored

@@ -89,7 +89,8 @@ func (s stream) groupRanks() (from, to int) {
 
 // groupOr returns a group. If there is none, the command fails with the error that missing returns.
 func (s stream) groupOr(name []byte, missing func(name []byte) error) (g group, ok bool) {
-	if g, ok = s.group(name); !ok {
+	g, ok = s.group(name)
+	if !ok {
 		s.fail(missing(name))
 	}
 	return g, ok

@@ -268,7 +268,8 @@ func (b bitString) observeDense(elements [][]byte) {
 }
 
 func countDistinct(b bitString, _ [][]byte) {
-	if b.number(0); !b.Exists {
+	b.number(0)
+	if !b.Exists {
 		return
 	}
 	var s Sketch

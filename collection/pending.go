@@ -71,7 +71,8 @@ func parseAcknowledge(args [][]byte) (do[stream], error) {
 	ids, err := parseIDs(args[1:])
 	return func(s stream) {
 		g, found := s.group(args[0])
-		if s.number(0); !found {
+		s.number(0)
+		if !found {
 			return
 		}
 		if err != nil {

@@ -10,7 +10,8 @@ import (
 
 func pauseQueue(q queue, args [][]byte) {
 	pause := string(args[0]) == "1"
-	switch q.flag(q.paused() != pause); {
+	q.flag(q.paused() != pause)
+	switch {
 	case q.Number == 0:
 	case pause:
 		q.putLater(pausedKey, nil)
@@ -162,7 +163,8 @@ func parseJob(args [][]byte) (do[queue], error) {
 
 // showJob answers with a job and its body.
 func (q queue) showJob(j Job, found bool) {
-	if q.value(nil, found); found {
+	q.value(nil, found)
+	if found {
 		j.Body = q.body(&j)
 		q.Value = q.encodeForClient(j)
 	}

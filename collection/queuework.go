@@ -76,7 +76,8 @@ func (q queue) enqueue(from Job, number uint64) {
 	if len(j.ID) > 0 {
 		q.putLater(jobIDKey(j.ID), numberKey('j', number)[1:])
 	}
-	if j.State = q.begin(&j); j.State == JobReady {
+	j.State = q.begin(&j)
+	if j.State == JobReady {
 		j.Due = 0
 	}
 	q.setJob(&j)
@@ -108,7 +109,8 @@ func (q queue) claimJobs(count int, lease int64, worker []byte) {
 	for key, value := range q.first([]byte{byte(JobReady)}, count) {
 		j := jobIn(key, value)
 		body := q.body(&j)
-		if size += len(body) + len(j.Result); size > answerSize && len(q.List) > 0 {
+		size += len(body) + len(j.Result)
+		if size > answerSize && len(q.List) > 0 {
 			return
 		}
 		q.lend(&j, body, lease, worker)

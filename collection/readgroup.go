@@ -78,7 +78,8 @@ func (s stream) readNew(g group, name []byte, count int64, noAck bool) {
 		s.setGroup(g)
 	}
 	s.setConsumer(x)
-	if s.Answer = (Answer{Shape: Nested}); len(ids) > 0 {
+	s.Answer = Answer{Shape: Nested}
+	if len(ids) > 0 {
 		s.nested(out)
 	}
 }

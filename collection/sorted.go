@@ -333,7 +333,8 @@ func (z sortedSet) scored(shape Shape, from, to int, reverse, scores bool) {
 		return
 	}
 	z.Each(z.members()+from, z.members()+to, reverse, func(key, _ []byte) {
-		if z.add(key[scoredHead:]); scores {
+		z.add(key[scoredHead:])
+		if scores {
 			z.add(appendScore(scoreOf(key[1:])))
 		}
 	})

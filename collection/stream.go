@@ -180,7 +180,8 @@ func parseSetID(args [][]byte) (do[stream], error) {
 			s.fail(errSetAdded)
 			return
 		}
-		if meta.last = id; added >= 0 {
+		meta.last = id
+		if added >= 0 {
 			meta.added = added
 		}
 		if !deleted.isZero() {

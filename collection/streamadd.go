@@ -95,7 +95,8 @@ func (s stream) addEntry(a addition) {
 		s.fail(errNoMoreIDs)
 		return
 	case a.newID:
-		if id = (entryID{ms: uint64(s.wallNow())}); id.compare(meta.last) <= 0 {
+		id = entryID{ms: uint64(s.wallNow())}
+		if id.compare(meta.last) <= 0 {
 			id, _ = meta.last.next()
 		}
 	case a.newSeq && id.ms == meta.last.ms && meta.last.seq < math.MaxUint64:

@@ -330,7 +330,8 @@ func answerWithin(limit int, a collection.Answer, version uint64, v recordReader
 			}
 		}
 	}
-	if size = res.Payload(); size > limit && switchesOf(v).Corrected { // with the heads
+	size = res.Payload()
+	if size > limit && switchesOf(v).Corrected { // with the heads
 		return Fail(errAsksTooMuch(size, limit))
 	}
 	return res

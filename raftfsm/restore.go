@@ -101,7 +101,8 @@ func (r *restorer) whole() (*state, error) {
 	s, err := r.restore()
 	if err == nil && (r.frames.format == formatComing || r.rules.Coming) {
 		s.restore.coming = new(coming)
-		if err = r.frames.Fields(&s.restore.coming.comingHead); err == nil {
+		err = r.frames.Fields(&s.restore.coming.comingHead)
+		if err == nil {
 			more := restorer{frames: newSnapshotReader(r.frames.Rest()), memory: r.memory, incoming: r.incoming, fits: func(header) bool { return r.loads }}
 			s.restore.coming.state, err = more.restore()
 		}

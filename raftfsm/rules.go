@@ -107,7 +107,8 @@ func (v *view) MeasureRule(o op.MeasureRule) (res op.Result) {
 	s, matcher, looked := v.state, rulematch.New(rules), 0
 	for slot < op.Slots && looked < measuredTogether {
 		rank = s.records.cache.Walk(slot, rank, pieceBytes, func(r lru.Ref) {
-			if looked++; r.Kind <= lru.OwnKinds && s.records.owned.serves(slot) && !s.records.absent(r.Key, &r.Item, v.now) && matcher.Match(r.Key) == o.Index {
+			looked++
+			if r.Kind <= lru.OwnKinds && s.records.owned.serves(slot) && !s.records.absent(r.Key, &r.Item, v.now) && matcher.Match(r.Key) == o.Index {
 				res.Number += s.records.partitions.sizeOf(&r)
 			}
 		})

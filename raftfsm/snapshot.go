@@ -231,7 +231,8 @@ func (s *snapshot) write(sink io.Writer) error {
 	for i := range s.sessions {
 		encoded = s.sessions[i].AppendTo(reuse.Empty(encoded))
 		_, err := count.session(encoded)
-		if err = errors.Join(err, w.Frame(encoded)); err != nil {
+		err = errors.Join(err, w.Frame(encoded))
+		if err != nil {
 			return err
 		}
 	}
@@ -239,7 +240,8 @@ func (s *snapshot) write(sink io.Writer) error {
 	for _, r := range s.txns {
 		block := r.Encoded()
 		_, err := count.txn(block)
-		if err = errors.Join(err, w.Frame(block)); err != nil {
+		err = errors.Join(err, w.Frame(block))
+		if err != nil {
 			return err
 		}
 	}

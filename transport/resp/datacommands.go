@@ -79,7 +79,8 @@ func subcommandsOf(name string) (list []subcommand) {
 	for _, verb := range collection.Names() {
 		if sub, ok := strings.CutPrefix(verb, name+"|"); ok {
 			arity := collection.Find([]byte(verb)).Arity()
-			if arity++; arity <= 0 {
+			arity++
+			if arity <= 0 {
 				arity -= 2
 			}
 			list = append(list, subcommand{name: sub, arity: arity})

@@ -181,7 +181,8 @@ func (c *Cluster) WaitCaughtUp() []op.NodeStatus {
 	c.T.Helper()
 	var nodes []op.NodeStatus
 	suite.Eventually(c.T, "all replicas catch up", func() (err error) {
-		if nodes, err = c.Status(); err != nil {
+		nodes, err = c.Status()
+		if err != nil {
 			return err
 		}
 		return CaughtUp(nodes, len(c.Nodes), min(len(c.Nodes), c.ClusterMap().Copies))

@@ -188,7 +188,8 @@ func (c *Conn) Exchange(steps []Step) ([]redis.Reply, error) {
 		replies := results[i].Items
 		for j := range replies {
 			var err error
-			if replies[j], err = c.ReadReply(); err != nil {
+			replies[j], err = c.ReadReply()
+			if err != nil {
 				return nil, errors.Join(fmt.Errorf("%v: %w", s, err), <-written)
 			}
 		}

@@ -113,7 +113,8 @@ func (j *Journal) Add(conn Asker, id string) bool {
 	entry, before := id+strings.Repeat(".", 150), j.heard(0) // so a few entries fill a page
 	answer := j.eval(conn, "EVAL", journalAppend, entry)
 	n, done := redisconn.IntegerIn(answer)
-	if j.heard(n); done && n <= before {
+	j.heard(n)
+	if done && n <= before {
 		j.t.Errorf("%s: %s got number %d after %d was given out", j.prefix, id, n, before)
 	}
 	if answer != "" && !strings.HasPrefix(answer, "-UNKNOWN") {
@@ -126,7 +127,8 @@ func (j *Journal) Add(conn Asker, id string) bool {
 
 func (j *Journal) measure(conn Asker, command string) (n int, ok bool) {
 	before := j.heard(0)
-	if n, ok = redisconn.IntegerIn(j.eval(conn, command, journalLength)); ok && n < before {
+	n, ok = redisconn.IntegerIn(j.eval(conn, command, journalLength))
+	if ok && n < before {
 		j.t.Errorf("%s: %s finds length %d, want at least %d", j.prefix, command, n, before)
 	}
 	j.heard(n)
@@ -164,7 +166,8 @@ func (j *Journal) observePipeline(writer, observer *redisconn.Conn, id string, n
 			if !ok {
 				return
 			}
-			if seen = seen || members == 1; seen && members == 0 {
+			seen = seen || members == 1
+			if seen && members == 0 {
 				missing = i
 			}
 		}

@@ -141,7 +141,8 @@ func (s *Node) Wipe(t *testing.T) {
 		}
 	}
 	var err error
-	if s.Store, err = storage.NewMemory(storage.Config{Node: s.ID, OnStall: onStall}, s.write); err != nil {
+	s.Store, err = storage.NewMemory(storage.Config{Node: s.ID, OnStall: onStall}, s.write)
+	if err != nil {
 		t.Fatal(err)
 	}
 }

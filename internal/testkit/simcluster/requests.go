@@ -89,7 +89,8 @@ func (c *Cluster) DoAmong(ids []string, o op.Op, level op.Level) op.Result {
 	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
 		var res op.Result
 		for _, id := range ids {
-			if res = c.At(id, o, level); res.Err == nil {
+			res = c.At(id, o, level)
+			if res.Err == nil {
 				return res
 			}
 		}

@@ -23,7 +23,8 @@ func SavedNumbers(ctx context.Context, cl *client.Client) (map[string]int64, err
 		var state []byte
 		for last := false; !last; {
 			var part []byte
-			if part, last, err = cl.ReadSaved(ctx, g, int64(len(state))); err != nil {
+			part, last, err = cl.ReadSaved(ctx, g, int64(len(state)))
+			if err != nil {
 				return nil, err
 			}
 			state = append(state, part...)

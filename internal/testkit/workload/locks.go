@@ -133,7 +133,8 @@ func Overlapping(spans []Span, most int) (n int) {
 	for _, s := range spans {
 		lasting = slices.DeleteFunc(lasting, func(old Span) bool { return !old.To.After(s.From) })
 		if s.To.After(s.From) {
-			if lasting = append(lasting, s); len(lasting) > most {
+			lasting = append(lasting, s)
+			if len(lasting) > most {
 				n++
 			}
 		}

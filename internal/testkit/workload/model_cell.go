@@ -194,7 +194,8 @@ func (c cell) add(o op.Add, res answer, seen values) (cell, bool) {
 	var n int64
 	if c.found {
 		var err error
-		if n, err = strconv.ParseInt(c.value, 10, 64); err != nil {
+		n, err = strconv.ParseInt(c.value, 10, 64)
+		if err != nil {
 			return c, res == nil
 		}
 	}

@@ -114,7 +114,8 @@ func (m table) all(s cells, ops []op.Op, each []answer) (cells, bool) {
 			continue
 		}
 		at, ok := m.at(keyIn(o)), false
-		if s[at], ok = s[at].step(o, m.withoutVersion(o, res), m.seen); !ok {
+		s[at], ok = s[at].step(o, m.withoutVersion(o, res), m.seen)
+		if !ok {
 			return s, false
 		}
 	}
@@ -136,7 +137,8 @@ func (m table) withoutVersion(o op.Op, res answer) answer {
 func (m table) shows(s cells, items []op.Item) (cells, bool) {
 	for _, it := range items {
 		at, ok := m.at(it.Key), false
-		if s[at], ok = s[at].shows(it.Found, it.Version, it.Value); !ok {
+		s[at], ok = s[at].shows(it.Found, it.Version, it.Value)
+		if !ok {
 			return s, false
 		}
 	}

@@ -54,10 +54,12 @@ func (r *Reader) Frame(limit uint64) ([]byte, error) {
 		return nil, err
 	}
 	size := binary.BigEndian.Uint64(b)
-	if limit = min(limit, maxFrame); size > limit {
+	limit = min(limit, maxFrame)
+	if size > limit {
 		return nil, fmt.Errorf("the frame at byte %d announces %d bytes; it can have %d at most", start, size, limit)
 	}
-	if b, err = r.Raw(size + 4); err != nil {
+	b, err = r.Raw(size + 4)
+	if err != nil {
 		return nil, err
 	}
 	payload := b[:size]

@@ -84,7 +84,8 @@ func (c *Coordinator) begin(m *placement.Map, o op.Txn) *transaction {
 	if id := op.ReservationOf(o.Compares); id != 0 {
 		t.attempt.Number, t.reserved = id, true
 	}
-	if t.self = c.cfg.Self; compat.At(m.FeatureLevel).LargeTransactions {
+	t.self = c.cfg.Self
+	if compat.At(m.FeatureLevel).LargeTransactions {
 		t.attempt.Deadline += o.ExtraTime()
 		t.extra = time.Duration(o.ExtraTime()) * time.Millisecond
 	}

@@ -102,7 +102,8 @@ func (s *Store) addLibraries(client *session.Session, texts []string, policy str
 		return nil, wire.Error("ERR libraries above 64 KiB need a newer feature level: update all nodes, then run ringraft cluster upgrade")
 	}
 	err = s.changeLibraries(client, func(ctx context.Context, l *Libraries) (err error) {
-		if added, err = s.compile(ctx, texts); err != nil {
+		added, err = s.compile(ctx, texts)
+		if err != nil {
 			return err
 		}
 		if policy == "flush" {
@@ -225,7 +226,8 @@ func restoreLibraries(payload []byte) (texts []string, err error) {
 		if p.Type != rdb.Library {
 			return errNoLibrary
 		}
-		if size += len(p.Value) + wire.ArgCost; size > op.MaxValueLimit {
+		size += len(p.Value) + wire.ArgCost
+		if size > op.MaxValueLimit {
 			return errLongLibraries
 		}
 		texts = append(texts, string(p.Value))
