@@ -55,7 +55,7 @@ func TestUsersHaveLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.SetBasicAuth("crowd", secrets["crowd"])
-	if res, err := http.DefaultClient.Do(r); err != nil || res.Body.Close() != nil || res.StatusCode != http.StatusTooManyRequests {
+	if res, err := http.DefaultClient.Do(r); err != nil || res.Body.Close() != nil || res.StatusCode != http.StatusTooManyRequests || !res.Close {
 		t.Errorf("HTTP: %+v, %v", res, err)
 	}
 	conn, err := transport.Dial(t.Context(), cluster.Endpoints()[0], transport.ConnConfig{})

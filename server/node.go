@@ -123,6 +123,7 @@ func open(cfg Config, given parts) (*Node, error) {
 		requests: reqlog.New(),
 	}
 	n.places = stream.NewPlaces(cmp.Or(given.places, countPlaces(openFiles(), cfg.ClientMemory)), n.log)
+	n.places.Reserve(spareFiles(openFiles()))
 	n.places.AllowUpTo(mostClients(openFiles()), n.budgetExtraPlaces)
 	n.memory.Spare = n.spareMemory
 	n.hung, n.hang = context.WithCancelCause(context.Background())

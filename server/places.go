@@ -52,6 +52,9 @@ func (n *Node) spareMemory() int64 {
 // mostClients returns the highest value of maxclients, if the process may open so many files.
 func mostClients(files uint64) int { return int(min(files-min(files, reservedFiles), math.MaxInt32)) }
 
+// spareFiles returns how many of the node's own files the clients of its Sentinel may use.
+func spareFiles(files uint64) int { return int(min(reservedFiles/2, (files-min(files, ownFiles))/4)) }
+
 func openFiles() uint64 {
 	var files unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err != nil {

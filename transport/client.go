@@ -53,8 +53,19 @@ func (c *serverConn) login(o op.Login) op.Result {
 	return op.Result{Err: c.use(u)}
 }
 
-// use lets a user have the connection, unless the user has too many.
+// use lets a user have the connection. If the user or the node has too many, the connection ends.
 func (c *serverConn) use(u *access.User) *op.Error {
+	refusal := c.seat(u)
+	if refusal != nil {
+		c.drain(refusal)
+	}
+	return refusal
+}
+
+func (c *serverConn) seat(u *access.User) *op.Error {
+	if c.reserved && !u.MayAll() {
+		return c.server.errFull()
+	}
 	if u == c.user {
 		return nil
 	}

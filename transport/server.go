@@ -110,12 +110,28 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 	}
 	s.Listener, s.Places, s.Logger = cfg.Listener, cfg.Places, cfg.Logger
 	s.New = func(conn net.Conn) stream.Served { return newServerConn(s, conn) }
+	s.Overflow = s.admitAdmin
 	s.Refuse = func(conn net.Conn) {
-		res := op.Fail(op.Unavailable("too many connections; the limit is %d", cfg.Places.Limit()))
+		res := op.Fail(s.errFull())
 		// A client that is gone has no use for the reason.
 		_, _ = conn.Write(appendResult(nil, kindGoodbye, 0, &res))
 	}
 	return s, nil
+}
+
+// admitAdmin gives a connection a reserved place. It ends unless its user turns out to be an administrator.
+func (s *Server) admitAdmin(conn net.Conn) (stream.Served, stream.Pool) {
+	placed := s.Places.Take(stream.NativeAdmins)
+	if !placed {
+		return nil, stream.NativeAdmins
+	}
+	c := newServerConn(s, conn)
+	c.reserved = true
+	return c, stream.NativeAdmins
+}
+
+func (s *Server) errFull() *op.Error {
+	return op.Unavailable("too many connections; the limit is %d", s.Places.Limit())
 }
 
 // count counts a request that was answered.

@@ -29,6 +29,7 @@ type serverConn struct {
 	cfg      *ServerConfig
 	conn     *stream.Socket
 	log      *slog.Logger
+	reserved bool           // its place is for administrators
 	frames   frameReader    // the reader's
 	speaks   bool           // the reader's: a frame has come
 	answers  []answer       // the reader's: not yet handed out
@@ -266,8 +267,15 @@ func (c *serverConn) pause(started bool) (unsent bool, err error) {
 	case started:
 		return unsent, c.conn.SetReadDeadline(now.Add(c.cfg.FrameTimeout))
 	default:
-		return unsent, c.conn.WaitAtMost(c.cfg.IdleTimeout, now)
+		return unsent, c.conn.WaitAtMost(c.idleTimeout(), now)
 	}
+}
+
+func (c *serverConn) idleTimeout() time.Duration {
+	if c.reserved && !c.user.MayAll() {
+		return stream.LoginTime
+	}
+	return c.cfg.IdleTimeout
 }
 
 // isBusy reports whether a read failed only because the client waits for answers.
@@ -302,7 +310,7 @@ func (c *serverConn) judge(err error) *op.Error {
 	case errors.Is(err, os.ErrDeadlineExceeded) && c.frames.Started():
 		return op.Invalid("frame", "was not complete within %v", c.cfg.FrameTimeout)
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return op.Unavailable("no request came for %v", c.cfg.IdleTimeout)
+		return op.Unavailable("no request came for %v", c.idleTimeout())
 	case !errors.Is(err, io.EOF):
 		c.log.Debug("connection lost", "err", err)
 	}

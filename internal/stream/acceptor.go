@@ -39,6 +39,10 @@ type Acceptor struct {
 	New func(conn net.Conn) Served
 	// Refuse tells a client that there is no place for it. It has 100 ms.
 	Refuse func(conn net.Conn)
+	// Pool has the places of these connections.
+	Pool Pool
+	// Overflow is called instead of New if Pool is full. It takes a place from another pool, or returns nil. It may be nil.
+	Overflow func(conn net.Conn) (Served, Pool)
 
 	wg sync.WaitGroup
 
@@ -83,24 +87,36 @@ func isShortage(err error) bool {
 func (a *Acceptor) start(conn net.Conn) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	holder := socketHolder{conn}
-	switch {
-	case a.stopped:
+	if a.stopped {
 		conn.Close()
-	case !a.Places.Take(holder):
-		a.refuse(conn)
-	default:
-		c := a.New(conn)
-		if a.conns == nil {
-			a.conns = map[Served]struct{}{}
-		}
-		a.conns[c] = struct{}{}
-		a.wg.Go(func() {
-			defer a.Places.Leave(holder)
-			c.Run()
-			a.forget(c)
-		})
+		return
 	}
+	c, pool := a.admit(conn)
+	if c == nil {
+		a.refuse(conn)
+		return
+	}
+	if a.conns == nil {
+		a.conns = map[Served]struct{}{}
+	}
+	a.conns[c] = struct{}{}
+	a.wg.Go(func() {
+		defer a.Places.Leave(pool)
+		c.Run()
+		a.forget(c)
+	})
+}
+
+// admit takes a place for conn. It returns nil if there is none.
+func (a *Acceptor) admit(conn net.Conn) (Served, Pool) {
+	placed := a.Places.Take(a.Pool)
+	switch {
+	case placed:
+		return a.New(conn), a.Pool
+	case a.Overflow != nil:
+		return a.Overflow(conn)
+	}
+	return nil, a.Pool
 }
 
 // refuse tells a client that there is no place for it. A fresh socket takes the few

@@ -2,48 +2,54 @@ package stream
 
 import (
 	"log/slog"
-	"net"
 	"sync"
 	"time"
 )
 
+// Pool is a set of places. A full pool takes none from another one.
+type Pool int
+
+// The pools.
+const (
+	Clients         Pool = iota // of the Redis, native and HTTP ports together; its limit is maxclients
+	SentinelClients             // of the Sentinel port
+	RedisAdmins                 // administrators at the Redis ports, while Clients is full
+	NativeAdmins                // likewise at the native port
+	numPools
+)
+
+const (
+	// LoginTime is how long a connection keeps a scarce place without logging in.
+	LoginTime = 5 * time.Second
+	// A pool for administrators has between these numbers of places.
+	minAdmins, maxAdmins = 2, 32
+)
+
 // Places limits the number of client connections of a node. Each connection takes one of the files
 // that the process may open, and the log, snapshots and other nodes need files, too.
-//
-// If all places are taken, a new connection replaces an idle one. If none is idle, the new
-// connection is refused.
+// See docs/decisions/0096-memory-of-nodes.md.
 type Places struct {
-	usual  int // the first limit
+	usual  int // the first limit of Clients
 	most   int // the highest one
+	spare  int // see Reserve
 	logger *slog.Logger
 	extra  func(taken int) // see AllowUpTo; may be nil
 
-	mu    sync.Mutex
-	limit int
-	taken map[Holder]struct{}
-	full  bool // the log says so
+	mu       sync.Mutex
+	limit    int // of Clients
+	taken    [numPools]int
+	full     [numPools]bool // the log says so
+	reported int            // to extra
 }
 
-// Holder is a connection that has a place.
-type Holder interface {
-	// Idle returns how long the node has been waiting for the client, or 0 if the connection is not
-	// idle for long enough to be closed.
-	Idle() time.Duration
-	// GiveWay closes the connection soon, because another one needs its place. It does not block.
-	GiveWay()
-}
-
-// NewPlaces returns places for limit connections, at least one.
+// NewPlaces returns places for limit clients, at least one.
 func NewPlaces(limit int, logger *slog.Logger) *Places {
-	return &Places{usual: limit, most: limit, limit: limit, logger: logger, taken: map[Holder]struct{}{}}
+	return &Places{usual: limit, most: limit, limit: limit, logger: logger}
 }
 
-// Limit returns the number of places.
-func (p *Places) Limit() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.limit
-}
+// Reserve opens the pools other than Clients. files is how many the process has to spare if Clients is at its highest limit. Call it
+// before the first use.
+func (p *Places) Reserve(files int) { p.spare = max(files, 1) }
 
 // AllowUpTo lets SetLimit raise the limit. extra gets each change of how many places are taken beyond the first limit, and must not block.
 // Call it before the first use.
@@ -55,7 +61,14 @@ func (p *Places) AllowUpTo(most int, extra func(taken int)) {
 // Most returns the highest limit.
 func (p *Places) Most() int { return p.most }
 
-// SetLimit changes the number of places, up to Most. Connections that have one keep it.
+// Limit returns the number of places in Clients.
+func (p *Places) Limit() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.limit
+}
+
+// SetLimit changes it, up to Most. Connections that have a place keep it.
 func (p *Places) SetLimit(limit int) {
 	if limit > p.most {
 		p.logger.Warn("maxclients is lowered, because the process may open too few files; raise ulimit -n", "places", p.most)
@@ -65,83 +78,77 @@ func (p *Places) SetLimit(limit int) {
 	p.limit = min(limit, p.most)
 }
 
-func (p *Places) reportExtraLocked() {
-	if p.extra != nil && len(p.taken) >= p.usual {
-		p.extra(len(p.taken) - p.usual)
-	}
-}
-
-// Taken returns how many are taken.
+// Taken returns how many places in Clients are taken.
 func (p *Places) Taken() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.taken)
+	return p.taken[Clients]
 }
 
-// Take gives g a place until Leave. It reports false if all are taken.
-func (p *Places) Take(g Holder) bool {
+// Scarce reports whether Clients is nearly full.
+func (p *Places) Scarce() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.taken) >= p.limit {
-		idle := p.idlestLocked()
-		if !p.full {
-			p.full = true
-			p.logger.Warn("too many connections: closing idle ones and refusing new ones. Look for connection leaks, or raise maxclients and ulimit -n", "places", p.limit)
-		}
-		if idle == nil {
-			return false
-		}
-		delete(p.taken, idle)
-		idle.GiveWay()
-	}
-	p.taken[g] = struct{}{}
-	p.reportExtraLocked()
-	return true
+	return p.scarceLocked(Clients)
 }
 
-// Leave frees g's place. It may be called again.
-func (p *Places) Leave(g Holder) {
+func (p *Places) scarceLocked(pool Pool) bool { return p.taken[pool] > p.sizeLocked(pool)*7/8 }
+
+func (p *Places) sizeLocked(pool Pool) int {
+	switch {
+	case pool == Clients:
+		return p.limit
+	case p.spare == 0:
+		return 0
+	case pool == SentinelClients:
+		return min(sentinelShare(max(p.usual, p.limit)), p.most-p.limit+p.spare)
+	}
+	return max(minAdmins, min(maxAdmins, p.spare/8))
+}
+
+// sentinelShare returns how many connections to a Sentinel go with so many others. A program has one for a whole pool.
+func sentinelShare(clients int) int { return (clients + 1) / 2 }
+
+// Take takes a place until Leave. It reports false if the pool is full.
+func (p *Places) Take(pool Pool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.taken, g)
+	size := p.sizeLocked(pool)
+	if p.taken[pool] < size {
+		p.taken[pool]++
+		p.reportExtraLocked()
+		return true
+	}
+	if !p.full[pool] && pool <= SentinelClients {
+		p.full[pool] = true
+		p.logger.Warn("too many connections"+pool.inLog()+": refusing new ones. Look for connection leaks, or raise maxclients and ulimit -n", "places", size)
+	}
+	return false
+}
+
+// Leave frees a place.
+func (p *Places) Leave(pool Pool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.taken[pool]--
 	p.reportExtraLocked()
-	if p.full && len(p.taken) <= p.limit*7/8 { // not at the first one: the log would have a line for each client
-		p.full = false
-		p.logger.Info("accepting connections again", "places", p.limit, "taken", len(p.taken))
+	if p.full[pool] && !p.scarceLocked(pool) { // not at the first one: the log would have a line for each client
+		p.full[pool] = false
+		p.logger.Info("accepting connections again"+pool.inLog(), "places", p.sizeLocked(pool), "taken", p.taken[pool])
 	}
 }
 
-// looks is how many connections are looked at to find an idle one. So a flood of clients costs
-// little, and where most connections are idle, one of the idlest is found.
-const looks = 32
-
-// idlestLocked returns the idlest of some connections, nil if none of them is idle.
-func (p *Places) idlestLocked() (idlest Holder) {
-	longest, looked := time.Duration(0), 0
-	for g := range p.taken { // begins anywhere
-		if idle := g.Idle(); idle > longest {
-			longest, idlest = idle, g
-		}
-		if looked++; looked == looks {
-			break
-		}
+func (pool Pool) inLog() string {
+	if pool == SentinelClients {
+		return " at the Sentinel port"
 	}
-	return idlest
+	return ""
 }
 
-// patience is how long a client of the Redis or native protocol may be silent before its
-// connection gives way. Pools keep connections open that they use now and then.
-const patience = time.Minute
-
-// socketHolder is a connection of an [Acceptor].
-type socketHolder struct{ net.Conn }
-
-func (g socketHolder) Idle() time.Duration {
-	if silent := silence(g.Conn); silent >= patience {
-		return silent
+func (p *Places) reportExtraLocked() {
+	extra := max(0, p.taken[Clients]-p.usual) + max(0, p.taken[SentinelClients]-sentinelShare(p.usual))
+	if p.extra != nil && extra != p.reported {
+		p.reported = extra
+		p.extra(extra)
 	}
-	return 0
 }
-
-// GiveWay closes the socket. Whoever reads from it learns that its client is gone.
-func (g socketHolder) GiveWay() { _ = g.Close() }

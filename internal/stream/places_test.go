@@ -3,53 +3,39 @@ package stream
 import (
 	"bytes"
 	"log/slog"
-	"net"
-	"runtime"
 	"strings"
 	"testing"
-	"time"
 )
 
-// idleHolder is a holder that has been idle for so long.
-type idleHolder struct {
-	idle time.Duration
-	gone bool
+// fill takes the free places of a pool, and returns their number.
+func fill(p *Places, pool Pool) int {
+	for n := 0; ; n++ {
+		placed := p.Take(pool)
+		if !placed {
+			return n
+		}
+	}
 }
 
-func (s *idleHolder) Idle() time.Duration { return s.idle }
-func (s *idleHolder) GiveWay()            { s.gone = true }
-
-func TestIdleConnectionsGiveWayAndOthersStay(t *testing.T) {
+func TestEachPoolHasItsOwnPlaces(t *testing.T) {
 	t.Parallel()
-	var log bytes.Buffer
-	p := NewPlaces(3, slog.New(slog.NewTextHandler(&log, nil)))
-	busy, idle, idler := &idleHolder{}, &idleHolder{idle: time.Minute}, &idleHolder{idle: time.Hour}
-	for _, g := range []*idleHolder{busy, idle, idler} {
-		if !p.Take(g) {
-			t.Fatal("a place is refused before all are taken")
+	for maxClients, want := range map[int][numPools]int{
+		1:    {1, 500, 10, 10},
+		2000: {2000, 1000, 10, 10},
+		5000: {5000, 80, 10, 10}, // the files are used up
+	} {
+		p := NewPlaces(1000, slog.New(slog.DiscardHandler))
+		p.AllowUpTo(5000, nil)
+		p.Reserve(80)
+		p.SetLimit(maxClients)
+		for pool := range numPools {
+			got := fill(p, pool)
+			p.Leave(pool)
+			again := fill(p, pool)
+			if got != want[pool] || again != 1 {
+				t.Errorf("maxclients %d: pool %d has %d places, and %d after one has left; want %d and 1", maxClients, pool, got, again, want[pool])
+			}
 		}
-	}
-	if log.Len() > 0 {
-		t.Errorf("with places just enough the log has %s", &log)
-	}
-	if !p.Take(&idleHolder{}) || !idler.gone || idle.gone {
-		t.Errorf("of %+v and %+v the idlest must give way to a new connection", idle, idler)
-	}
-	if !p.Take(&idleHolder{}) || !idle.gone {
-		t.Error("the other idle connection does not give way")
-	}
-	for range 10 {
-		if p.Take(&idleHolder{}) {
-			t.Error("a connection is taken over the limit")
-		}
-	}
-	if busy.gone || strings.Count(log.String(), "\n") != 1 {
-		t.Errorf("busy gave way: %v; the log, which must have one line: %s", busy.gone, &log)
-	}
-	p.Leave(busy)
-	p.Leave(busy)
-	if !p.Take(&idleHolder{}) || p.Take(&idleHolder{}) {
-		t.Error("after one has left there must be one place")
 	}
 }
 
@@ -58,60 +44,19 @@ func TestTheLogTellsWhenThereIsRoomAgain(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
 	p := NewPlaces(16, slog.New(slog.NewTextHandler(&log, nil)))
-	all := make([]*idleHolder, 17)
-	for i := range all {
-		all[i] = &idleHolder{}
-		p.Take(all[i])
-	}
+	fill(p, Clients)
 	for range 10 {
-		p.Leave(all[0])
-		p.Take(all[0])
-		p.Take(all[16])
+		p.Leave(Clients)
+		fill(p, Clients)
 	}
 	if got := strings.Count(log.String(), "\n"); got != 1 {
 		t.Errorf("%d lines while the places are taken, want 1: %s", got, &log)
 	}
-	for _, g := range all {
-		p.Leave(g)
+	for range 16 {
+		p.Leave(Clients)
 	}
 	if got := log.String(); strings.Count(got, "\n") != 2 || !strings.Contains(got, "level=INFO") {
 		t.Errorf("want a second line, that there are places again: %s", got)
-	}
-}
-
-func TestTheSystemTellsHowLongASocketIsSilent(t *testing.T) {
-	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	out, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer out.Close()
-	in, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer in.Close()
-	if silence(in) > patience {
-		t.Error("a new connection is silent for longer than it exists")
-	}
-	for begun := time.Now(); runtime.GOOS == "linux" && silence(in) == 0; {
-		if time.Since(begun) > time.Minute {
-			t.Fatal("a connection without traffic is never silent")
-		}
-	}
-	if idle := (socketHolder{in}).Idle(); idle != 0 {
-		t.Errorf("a client that was silent for a moment counts as idle for %v", idle)
-	}
-	pipe, end := net.Pipe()
-	defer end.Close()
-	defer pipe.Close()
-	if silence(pipe) != 0 {
-		t.Error("a pipe, of which the system knows nothing, is silent")
 	}
 }
 
@@ -121,18 +66,16 @@ func TestTheLimitCanBeSet(t *testing.T) {
 	extra := 0
 	p.AllowUpTo(4, func(taken int) { extra = taken })
 	p.SetLimit(9)
-	var holders []*idleHolder
-	for g := new(idleHolder); p.Take(g); g = new(idleHolder) {
-		holders = append(holders, g)
-	}
-	if len(holders) != 4 || extra != 2 {
-		t.Fatalf("%d places are taken, %d of them extra; want 4 and 2", len(holders), extra)
+	taken := fill(p, Clients)
+	if taken != 4 || extra != 2 {
+		t.Fatalf("%d places are taken, %d of them extra; want 4 and 2", taken, extra)
 	}
 	p.SetLimit(1)
-	for _, g := range holders[1:] {
-		p.Leave(g)
+	for range 3 {
+		p.Leave(Clients)
 	}
-	if p.Take(new(idleHolder)) || holders[0].gone || extra != 0 {
+	fill(p, Clients)
+	if p.Taken() != 1 || extra != 0 {
 		t.Errorf("with a limit of 1: %d places are taken, %d of them extra", p.Taken(), extra)
 	}
 }

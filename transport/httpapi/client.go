@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
@@ -24,7 +23,7 @@ const (
 	// much more memory than a short line.
 	maxLines = 128
 	// patience is how long the node waits for a client while all places are taken. After that, a
-	// new connection may take its place.
+	// new HTTP connection may take its place.
 	patience = time.Second
 )
 
@@ -162,8 +161,8 @@ func (c *client) end(string) {
 	}
 }
 
-// Idle returns how long the node has been waiting for this client.
-func (c *client) Idle() time.Duration {
+// waited returns how long the node has been waiting for this client.
+func (c *client) waited() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if waited := time.Since(c.since); c.stage != serving && c.stage != streaming && waited >= patience {
@@ -172,9 +171,9 @@ func (c *client) Idle() time.Duration {
 	return 0
 }
 
-// GiveWay closes the connection, to free its place for another client. If a request was arriving,
+// giveWay closes the connection, to free its place for another client. If a request was arriving,
 // the client gets an error first.
-func (c *client) GiveWay() {
+func (c *client) giveWay() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch c.stage {
@@ -201,46 +200,4 @@ func turnAway(conn net.Conn, p *problem) {
 	// If this fails, the client is gone.
 	_, _ = fmt.Fprintf(conn, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s",
 		p.status, http.StatusText(p.status), problemType, len(body), body)
-}
-
-// listener accepts connections. If all places are taken, it refuses them.
-type listener struct {
-	net.Listener
-	places   *stream.Places
-	memory   *budget.Budget
-	requests *reqlog.Log
-	clients  atomic.Int64 // open connections
-}
-
-func (l *listener) Accept() (net.Conn, error) {
-	for {
-		conn, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		c := newClient(conn, l.memory, l.requests.Samples())
-		if l.places.Take(c) {
-			l.clients.Add(1)
-			return c, nil
-		}
-		c.account.Close()
-		turnAway(conn, crowded("there are too many connections"))
-	}
-}
-
-// follow gets the changes of a connection's state from net/http.
-func (l *listener) follow(conn net.Conn, state http.ConnState) {
-	c := conn.(*client)
-	switch state {
-	case http.StateIdle:
-		c.held.Set(0)
-		c.enter(idle)
-		if c.account.Ended() {
-			_ = c.Close()
-		}
-	case http.StateClosed:
-		c.account.Close()
-		l.places.Leave(c)
-		l.clients.Add(-1)
-	}
 }

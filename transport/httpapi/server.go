@@ -130,7 +130,7 @@ func NewServer(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.hosts = newHosts(cfg.Hosts, cfg.Origins)
-	s.listener = &listener{Listener: cfg.Listener, places: cfg.Places, memory: cfg.Memory, requests: cfg.Requests}
+	s.listener = &listener{Listener: cfg.Listener, places: cfg.Places, memory: cfg.Memory, requests: cfg.Requests, clients: map[*client]struct{}{}}
 	s.http = httpserver.Server{Listener: s.listener, HTTP: &http.Server{
 		Handler:   s,
 		ConnState: s.listener.follow,
@@ -186,4 +186,4 @@ func (s *Server) Usage(yield func(operation string, counts *usage.Counts) bool) 
 }
 
 // Clients returns the number of open connections.
-func (s *Server) Clients() int { return int(s.listener.clients.Load()) }
+func (s *Server) Clients() int { return s.listener.count() }

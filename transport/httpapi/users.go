@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
 
@@ -15,7 +14,11 @@ func (c *call) user() (*access.User, *problem) {
 	if p != nil {
 		return nil, p
 	}
-	if err := cmp.Or(u.Seat(c.client.account), u.Spend()); err != nil {
+	if err := u.Seat(c.client.account); err != nil {
+		c.out.Header().Set("Connection", "close") // it would keep a place that counts for no user
+		return nil, tooBusy(err.Error())
+	}
+	if err := u.Spend(); err != nil {
 		return nil, tooBusy(err.Error())
 	}
 	return u, nil

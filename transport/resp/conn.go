@@ -41,6 +41,7 @@ type conn struct {
 	ctx    context.Context // ends with the connection
 	stop   context.CancelFunc
 
+	place      place
 	input      input
 	lender     lender
 	session    *session.Session
@@ -140,6 +141,9 @@ func (c *conn) read() (linger time.Duration) {
 		c.replyWithError(breach)
 	case err != nil && !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, net.ErrClosed):
 		c.log.Debug("connection ended", "err", err)
+	}
+	if c.place.lost {
+		return 0
 	}
 	if err == wire.ErrLongArgument {
 		return longLinger

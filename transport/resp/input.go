@@ -39,6 +39,7 @@ type input struct {
 	mu       sync.Mutex
 	active   time.Time // when it last began to wait
 	idle     bool      // it waits for a new command, and the idle timeout applies
+	listens  bool      // it gets the invalidations of another connection, so it is never idle
 	draining bool
 }
 
@@ -120,7 +121,7 @@ func (in *input) sendAndWait(started bool) error {
 	if in.active.IsZero() {
 		in.active = time.Now()
 	}
-	in.idle = !in.conn.session.MayIdle()
+	in.idle = !in.listens && !in.conn.session.MayIdle()
 	if !in.idle {
 		return in.conn.socket.WaitAtMost(0, in.active)
 	}
@@ -178,6 +179,17 @@ func (in *input) restartIdle() {
 	if err := in.conn.socket.WaitAtMost(in.conn.server.admin.IdleLimit(), time.Now()); err != nil {
 		in.conn.socket.Close() // it has ended
 	}
+}
+
+// listen ends the idle timeout for good.
+func (in *input) listen() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.idle && !in.draining {
+		_ = in.conn.socket.SetReadDeadline(time.Time{}) // if it fails, the connection has ended
+	}
+	in.listens = true
+	in.idle = false
 }
 
 // drain lets the present or next wait for the client fail.

@@ -42,10 +42,11 @@ func newPort(s *Server, listener net.Listener, defaults session.Defaults) *port 
 	p.accept.Places = s.cfg.Places
 	p.accept.Logger = s.cfg.Logger
 	p.accept.New = func(conn net.Conn) stream.Served { return newConn(p, conn) }
+	p.accept.Overflow = p.admitAdmin
 	p.accept.Refuse = func(conn net.Conn) {
 		s.stats.Rejected.Add(1)
 		// If it fails, the client is gone.
-		_, _ = conn.Write([]byte("-ERR max number of clients reached\r\n"))
+		_, _ = conn.Write([]byte("-" + errMaxClients + "\r\n"))
 	}
 	return p
 }

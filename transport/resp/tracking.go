@@ -47,6 +47,9 @@ func clientTracking(c *conn, q command.Request, r *wire.Reply) error {
 	if c.session.Tracking == nil {
 		c.session.Tracking = tracking.NewClient(c.session.User(), c.session.Account)
 	}
+	if redirect := o.To.(receiver).redirect; redirect != nil {
+		redirect.input.listen()
+	}
 	c.server.tracked.Set(c.session.Tracking, o)
 	c.session.Relabel(func(l *session.Label) { showTracking(l, o) })
 	ctx, cancel := c.limited()

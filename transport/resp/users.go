@@ -31,12 +31,12 @@ func (c *conn) recognizeUser() error {
 		return nil
 	}
 	c.pipeline.Flush() // earlier commands keep their rights
-	return c.session.LogIn(u)
+	return c.logIn(u)
 }
 
 // authorize returns why the connection's user may not use a command, or nil.
 func (c *conn) authorize(q command.Request) error {
-	if err := c.recognizeUser(); err != nil {
+	if err := c.claimPlace(q); err != nil {
 		return err
 	}
 	u := c.session.User()
@@ -129,7 +129,8 @@ func auth(c *conn, q command.Request, r *wire.Reply) error {
 		c.admin.LogDenial("auth", name, "AUTH")
 		return errWrongPass
 	}
-	if err := c.session.LogIn(u); err != nil {
+	if err := c.logIn(u); err != nil {
+		c.losePlace()
 		return err
 	}
 	r.OK()

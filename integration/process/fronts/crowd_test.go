@@ -38,7 +38,7 @@ func TestNodeServesTenThousandConnections(t *testing.T) {
 
 	var conns []*redisconn.Conn
 	for refused := ""; refused == "" && len(conns) <= want; {
-		var next []*redisconn.Conn // a few at once, since a connection that is silent for a minute gives way to others
+		var next []*redisconn.Conn // a few at once
 		for range 100 {
 			conn, err := net.Dial("tcp", n.RESP)
 			if err != nil {
@@ -82,9 +82,11 @@ func TestNodeServesTenThousandConnections(t *testing.T) {
 		t.Errorf("an older client: %q, %v", v.Bytes, err)
 	}
 
-	if _, err := c.Dial(client.Config{}); err == nil || !strings.Contains(err.Error(), "too many connections") {
-		t.Errorf("another Go client is told: %v", err)
+	operator, err := c.Dial(client.Config{})
+	if err != nil {
+		t.Fatalf("an administrator is told: %v", err)
 	}
+	defer operator.Close()
 	web, err := net.Dial("tcp", n.HTTP)
 	if err != nil {
 		t.Fatal(err)

@@ -31,9 +31,11 @@ func start(t *testing.T, view *View) (address string) {
 	}
 	log, users := slog.New(slog.DiscardHandler), access.NewDirectory()
 	users.Set([]access.Account{{Name: "app", Secrets: []access.Secret{access.KeepSecret("right")}}})
+	places := stream.NewPlaces(200, log)
+	places.Reserve(100)
 	s := NewServer(Config{
 		Listener: l, Name: "cache", Node: "b", View: func() View { return *view }, Isolated: func() {},
-		Users: users, Places: stream.NewPlaces(100, log), Memory: budget.New(64 << 20), Logger: log,
+		Users: users, Places: places, Memory: budget.New(64 << 20), Logger: log,
 	})
 	served := make(chan error)
 	go func() { served <- s.Serve() }()

@@ -50,6 +50,7 @@ func NewServer(cfg Config) *Server {
 	s := &Server{cfg: cfg}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.accept.Listener, s.accept.Places, s.accept.Logger = cfg.Listener, cfg.Places, cfg.Logger
+	s.accept.Pool = stream.SentinelClients
 	s.accept.New = func(socket net.Conn) stream.Served { return newConn(s, socket) }
 	s.accept.Refuse = func(socket net.Conn) {
 		_, _ = socket.Write([]byte("-ERR max number of clients reached\r\n")) // if it fails, the client is gone

@@ -150,7 +150,9 @@ func (s *Session) Proto() int { return s.label.Proto }
 func (s *Session) OnlyListens() bool { return s.label.Proto < 3 && s.label.Subscribes() }
 
 // MayIdle reports whether the idle timeout does not apply.
-func (s *Session) MayIdle() bool { return s.label.Subscribes() || s.label.Monitors }
+func (s *Session) MayIdle() bool {
+	return s.label.Subscribes() || s.label.Monitors || s.Tracking != nil
+}
 
 // DB returns the database of the next command.
 func (s *Session) DB() command.DB {

@@ -4,11 +4,7 @@ package stream
 
 import (
 	"net"
-	"time"
 )
-
-// silence is not known: no connection gives way.
-func silence(net.Conn) time.Duration { return 0 }
 
 // acknowledged is not known: only bytes that leave the process are progress.
 func acknowledged(net.Conn) uint64 { return 0 }
