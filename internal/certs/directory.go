@@ -166,14 +166,12 @@ func (d *Directory) Name() Name { return d.current().name() }
 // Server returns the configuration for a port for clients. Clients may have a certificate, and it must
 // then be valid.
 func (d *Directory) Server() *tls.Config {
-	c := d.base()
-	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+	return resuming(d, func() *tls.Config {
 		now := d.base()
 		now.ClientAuth, now.ClientCAs = tls.VerifyClientCertIfGiven, d.current().authorities
 		now.VerifyConnection = d.checkRevoked
-		return now, nil
-	}
-	return c
+		return now
+	})
 }
 
 // Client returns the configuration for connections to such a port. It accepts the CAs that the files
@@ -199,7 +197,7 @@ func (d *Directory) base() *tls.Config {
 		MinVersion:             tls.VersionTLS13,
 		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return new(d.current().own), nil },
 		GetClientCertificate:   func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return new(d.current().own), nil },
-		SessionTicketsDisabled: true, // each connection verifies the certificates, and gets nothing unread
+		SessionTicketsDisabled: true, // between nodes, nothing may arrive unread; for clients, see resuming
 
 		DynamicRecordSizingDisabled: true, // messages are large, or come in bursts
 	}

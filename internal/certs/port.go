@@ -21,17 +21,14 @@ type Port struct {
 // Config returns the port's configuration. Each handshake uses what the files say then.
 func (p Port) Config() *tls.Config {
 	own := cmp.Or(p.Own, p.Cluster)
-	c := own.base()
-	c.MinVersion = p.MinVersion
-	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+	return resuming(p.Cluster, func() *tls.Config {
 		now := own.base()
 		now.MinVersion = p.MinVersion
 		now.ClientAuth = p.ClientAuth
 		now.ClientCAs = p.authorities()
 		now.VerifyConnection = p.verify
-		return now, nil
-	}
-	return c
+		return now
+	})
 }
 
 // authorities never returns nil, which would mean the system's CAs.

@@ -101,10 +101,14 @@ func (d *Directory) Follow(cert *x509.Certificate, end func()) (release func()) 
 
 // checkRevoked returns an error if the certificate of the other end is revoked.
 func (d *Directory) checkRevoked(state tls.ConnectionState) error {
-	d.revocations.mu.Lock()
-	defer d.revocations.mu.Unlock()
-	if len(state.PeerCertificates) > 0 && d.revocations.serials[SerialOf(state.PeerCertificates[0])] {
+	if len(state.PeerCertificates) > 0 && d.isRevoked(SerialOf(state.PeerCertificates[0])) {
 		return ErrRevoked
 	}
 	return nil
+}
+
+func (d *Directory) isRevoked(serial string) bool {
+	d.revocations.mu.Lock()
+	defer d.revocations.mu.Unlock()
+	return d.revocations.serials[serial]
 }

@@ -8,7 +8,7 @@ import (
 
 // After a failover, thousands of clients begin a TLS handshake at once. If all of them computed together, Raft's heartbeats would wait
 // behind them for a processor, and the new leader would lose its groups again. So a handshake needs a slot while it computes. It holds
-// none while it waits for the network, so slow clients delay nobody.
+// none while it waits for the network, so slow clients delay nobody. A client that has left before its turn costs no computation.
 
 // maxHandshake bounds a handshake together with its waits for a slot, which handshakeTimeout does not count.
 const maxHandshake = time.Minute

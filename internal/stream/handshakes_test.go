@@ -2,7 +2,10 @@ package stream
 
 import (
 	"crypto/tls"
+	"errors"
+	"io"
 	"net"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -52,4 +55,31 @@ func TestHandshakesComputeInTurnsAndWaitForNoSlowClient(t *testing.T) {
 			t.Error("the slot is still taken")
 		}
 	})
+}
+
+// impatient is a client that leaves instead of waiting for an answer.
+type impatient struct{ net.Conn }
+
+func (c impatient) Read([]byte) (int, error) { return 0, errors.Join(io.EOF, c.Close()) }
+
+func TestNoHandshakeIsComputedForAClientThatHasLeft(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("the test must see the end of a connection behind unread bytes")
+	}
+	shared, _ := newTLS(t, time.Hour)
+	shared.Config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		t.Error("the handshake has begun")
+		return nil, nil
+	}
+	near, far := connect(t)
+	_ = tls.Client(impatient{near}, shared.Config).Handshake() // it sends only its hello
+	server := shared.Server(far)
+	server.slots = newHandshakeSlots()
+	for !server.wire.Ending() {
+		runtime.Gosched()
+	}
+	if err := server.Handshake(t.Context()); !errors.Is(err, io.EOF) {
+		t.Errorf("got %v, want EOF", err)
+	}
 }

@@ -321,8 +321,9 @@ type wire struct {
 	pieces *Pieces
 	slot   *handshakeSlot // during the handshake of an accepted connection
 
-	polling bool // reads must not wait
-	drained bool // the last read has emptied the socket
+	answered bool // the handshake has written something
+	polling  bool // reads must not wait
+	drained  bool // the last read has emptied the socket
 
 	mu        sync.Mutex // package tls also writes while it reads: answers to new keys
 	gathering bool
@@ -347,13 +348,20 @@ func (w *wire) Read(p []byte) (int, error) {
 	if err != nil {
 		return n, err
 	}
-	return n, w.slot.acquire()
+	if err := w.slot.acquire(); err != nil {
+		return 0, err
+	}
+	if w.slot != nil && !w.answered && w.Ending() { // later, a client may send its last message and a command, and close at once
+		return 0, io.EOF
+	}
+	return n, nil
 }
 
 func (w *wire) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.gathering {
+		w.answered = true
 		w.slot.release()
 		return w.Conn.Write(p)
 	}
