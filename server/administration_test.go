@@ -61,3 +61,12 @@ func TestNoNodeWritesDuringAPause(t *testing.T) {
 	cluster.Stop("n3")
 	succeed(t, replies(t, addresses[0], "CLIENT PAUSE 3600000 WRITE", "-ERR not confirmed by n3:"))
 }
+
+func TestAPauseEndsWhenItsNodeStops(t *testing.T) {
+	t.Parallel()
+	cluster := NewLocal(t, LocalConfig{Nodes: 3, Groups: 1})
+	addresses := cluster.Redis()
+	succeed(t, replies(t, addresses[2], "CLIENT PAUSE 3600000 ALL", "+OK +OK"))
+	succeed(t, cluster.nodeLocked("n3").node.Close())
+	succeed(t, replies(t, addresses[0], "PING", "+PONG"))
+}

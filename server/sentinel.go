@@ -15,7 +15,7 @@ import (
 func (n *Node) openSentinel(l net.Listener) front {
 	return sentinel.NewServer(sentinel.Config{
 		Listener: l, Name: n.cfg.SentinelName, Node: n.cfg.ID, View: n.observer().sentinelView, Offsets: n.observer().offsets,
-		Users: n.shard.Users(), Places: n.places, Memory: n.memory, Logger: n.log,
+		FailOver: n.shard.Master().FailOver, Users: n.shard.Users(), Places: n.places, Memory: n.memory, Logger: n.log,
 	})
 }
 

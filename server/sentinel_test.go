@@ -139,6 +139,15 @@ func TestAllSentinelsNameTheNodeThatLeads(t *testing.T) {
 	readLine(t, events, strings.ReplaceAll("mymaster "+first.Redis()+" "+others[1].Redis(), ":", " "))
 	second, others := agreedMaster(t, nodes...)
 
+	t.Log("a stop hook pauses the master, and asks any Sentinel for a failover")
+	says(second.Redis(), "CLIENT PAUSE 3600000 WRITE", "+OK +OK")
+	says(others[0].Sentinel(), "SENTINEL FAILOVER mymaster", "+OK +OK")
+	agreedMaster(t, others...)
+	for _, n := range nodes {
+		says(n.Redis(), "SET a 1", "+OK +OK")
+	}
+	second, others = agreedMaster(t, nodes...)
+
 	t.Log("a master that is cut off sends its clients away")
 	client := sayTo(t, second.Redis(), "BLPOP jobs 0")
 	fabric.Isolate(second.cfg.ID)

@@ -47,3 +47,6 @@ func (m *Master) Candidates() (all []Candidate) {
 	}
 	return all
 }
+
+// FailOver makes another node the master. The error has [op.KindInvalid] if none can take over, and [op.KindConflict] during a failover.
+func (m *Master) FailOver(ctx context.Context) *op.Error { return m.tracker.FailOver(ctx) }

@@ -37,6 +37,10 @@ func clientPause(c *conn, q command.Request, r *wire.Reply) error {
 	if change.Length == 0 {
 		return nil
 	}
+	change.Origin.Node = c.server.cfg.Node.ID()
+	if t := c.server.cfg.Observer.Topology(); t.Sentinel { // otherwise each node reports the role of a master until it stops
+		change.Origin.Master = t.Master.Node
+	}
 	c.replies.Send() // else the pause would wait for this connection's earlier writes, which are done
 	return c.server.changePause(change, "Writes may still run there. The other nodes are paused")
 }

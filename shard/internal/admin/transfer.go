@@ -51,6 +51,9 @@ func (a *Server) leaderOf(ctx context.Context, placed placement.Group) string {
 
 // TransferHere hands over a group's leadership, if this node leads the group.
 func (a *Server) TransferHere(ctx context.Context, o op.Transfer) meta.Result {
+	if o.Group == meta.Group {
+		return a.Master.Resign(ctx)
+	}
 	h := a.Handover(o.Group)
 	if h == nil || !h.Leads() {
 		return meta.Failed(op.Unavailable("this node does not lead group %d", o.Group))

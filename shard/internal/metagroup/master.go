@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -39,6 +40,8 @@ type Master struct {
 	surveys    bool            // the node needs the addresses of the candidates
 	meta       func() *Replica // nil until the node has started
 	known      atomic.Pointer[map[string]Candidate]
+	followed   atomic.Pointer[time.Time] // when another node was last seen as the master
+	resigning  sync.Mutex
 }
 
 // NewMaster returns a tracker. It knows no master unless the node is standalone or serves Redis clients.
@@ -104,6 +107,9 @@ func (m *Master) Run(ctx context.Context) {
 }
 
 func (m *Master) survey(ctx context.Context, g *Replica) {
+	if leader := m.Leader(); leader != "" && leader != g.Self.ID {
+		m.followed.Store(new(time.Now()))
+	}
 	voters := g.Raft.Voters()
 	next := map[string]Candidate{}
 	maps.Copy(next, *m.known.Load())

@@ -37,7 +37,7 @@ type conn struct {
 }
 
 func newConn(s *Server, socket net.Conn) *conn {
-	c := &conn{socket: socket, events: make(chan event, maxEvents), session: session{server: s, id: s.lastID.Add(1), proto: 2}}
+	c := &conn{socket: socket, events: make(chan event, maxEvents), session: session{server: s, socket: socket, user: s.cfg.Users.Anybody(), id: s.lastID.Add(1), proto: 2}}
 	c.ctx, c.stop = context.WithCancel(s.ctx)
 	c.account = s.cfg.Memory.Open(func(string) { c.Close() })
 	c.account.Add(connCost)
@@ -56,7 +56,7 @@ func (c *conn) Run() {
 	sender.Wait()
 }
 
-// Drain and GiveUp need not wait for a reply: no command changes anything.
+// Drain and GiveUp need not wait for a reply: no command changes data.
 func (c *conn) Drain()  { c.stop() }
 func (c *conn) GiveUp() { c.stop() }
 func (c *conn) Close()  { c.stop() }

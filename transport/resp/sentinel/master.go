@@ -13,7 +13,7 @@ import (
 
 // The commands that describe the master: SENTINEL, INFO and ROLE. Valkey says primary for master.
 
-func (s *Server) sentinel(q request, r *wire.Reply) error {
+func (s *Server) sentinel(client *session, q request, r *wire.Reply) error {
 	switch q = newRequest(q.args); q.name {
 	case "masters", "primaries":
 		return s.withMaster(s.masters)(r)
@@ -35,9 +35,9 @@ func (s *Server) sentinel(q request, r *wire.Reply) error {
 	case "ckquorum":
 		return s.byName(q, r, s.checkQuorum)
 	case "failover":
-		return wire.Error("ERR SENTINEL FAILOVER is not supported: use ringraft cluster drain --leaders NODE")
+		return s.byName(q, r, client.failOver)
 	}
-	return wire.Error("ERR unknown subcommand '" + q.name + "'. There are GET-MASTER-ADDR-BY-NAME, MASTER, MASTERS, SENTINELS, REPLICAS, CKQUORUM and MYID.")
+	return wire.Error("ERR unknown subcommand '" + q.name + "'. There are GET-MASTER-ADDR-BY-NAME, MASTER, MASTERS, SENTINELS, REPLICAS, CKQUORUM, FAILOVER and MYID.")
 }
 
 // byName serves a subcommand whose argument is the name of the master.

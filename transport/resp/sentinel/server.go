@@ -1,7 +1,7 @@
 // Package sentinel answers Redis clients as a Redis Sentinel does. It names the master, and announces when that changes.
 //
 // It decides nothing: the cluster elects the master. It has no command that reads or changes data or settings, so clients need not
-// log in. See docs/decisions/0091-sentinel.md.
+// log in, except for SENTINEL FAILOVER. See docs/decisions/0091-sentinel.md.
 package sentinel
 
 import (
@@ -15,9 +15,10 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/op"
 )
 
-// Config configures a [Server]. All fields but Isolated and Offsets are required.
+// Config configures a [Server]. All fields but Isolated, Offsets and FailOver are required.
 type Config struct {
 	Listener net.Listener // the server closes it
 	Name     string       // of the master, as clients ask for it
@@ -27,6 +28,8 @@ type Config struct {
 	Isolated func()
 	// Offsets returns replication offsets by node. It may wait a moment. Without it, they are 0.
 	Offsets func(ctx context.Context, nodes []string) map[string]uint64
+	// FailOver is shard.Master.FailOver. Without it, no replica can be promoted.
+	FailOver func(ctx context.Context) *op.Error
 
 	Users  *access.Directory
 	Places *stream.Places // of all clients of the node

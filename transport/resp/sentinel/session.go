@@ -3,6 +3,7 @@ package sentinel
 import (
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
@@ -13,6 +14,8 @@ import (
 // session is the state of a connection, with the commands that change it.
 type session struct {
 	server     *Server
+	socket     net.Conn     // for its certificate
+	user       *access.User // who has logged in, or anybody
 	id         int64
 	proto      int
 	name       string
@@ -43,7 +46,7 @@ func (s *session) command(name string) command {
 		return func(q request, r *wire.Reply) error { return change(list, q, r) }
 	}
 	return map[string]command{
-		"sentinel":     {1, many, s.server.sentinel},
+		"sentinel":     {1, many, func(q request, r *wire.Reply) error { return s.server.sentinel(s, q, r) }},
 		"info":         {0, many, s.server.info},
 		"role":         {0, 0, s.server.role},
 		"subscribe":    {1, many, on(&subs.channels, subs.add)},
@@ -127,18 +130,20 @@ func (s *session) auth(q request, r *wire.Reply) error {
 	return okUnless(s.login(user, q.args[len(q.args)-1]), r)
 }
 
-// login grants nothing. It only tells a client early that its password is wrong.
+// login is needed only for SENTINEL FAILOVER. It also tells a client early that its password is wrong.
 func (s *session) login(user, password string) error {
 	users := s.server.cfg.Users
 	if anybody := users.Anybody(); anybody.MayAll() || anybody.Unknown() {
 		return nil
 	}
-	switch _, err := users.Login(user, password); {
+	u, err := users.Login(user, password)
+	switch {
 	case errors.Is(err, access.ErrBusy):
 		return wire.Error("ERR " + err.Error())
 	case err != nil:
 		return wire.Error("WRONGPASS invalid username-password pair or user is disabled.")
 	}
+	s.user = u
 	return nil
 }
 

@@ -20,12 +20,21 @@ const (
 	// drainTimeout bounds the wait for running writes. It is shorter than the time limit of a call to another node.
 	drainTimeout = 4 * time.Second
 	drainPeriod  = time.Millisecond
+	// releaseTimeout is how long a silent node can delay the stop of this one.
+	releaseTimeout = time.Second
 )
 
 // Change begins a pause, or ends it if Mode is None.
 type Change struct {
 	Mode   Mode          `codec:"mode"`
 	Length time.Duration `codec:"length"`
+	Origin Origin        `codec:"origin"` // releases up to 1.3 neither send nor read it
+}
+
+// Origin tells when a pause ends early. In Redis, a pause is a state of one server, which its successor does not have.
+type Origin struct {
+	Node   string `codec:"node"`   // has got the command
+	Master string `codec:"master"` // as its Sentinel named it then, or ""
 }
 
 // Connection is a client's connection at this node.
@@ -45,7 +54,28 @@ type Cluster struct {
 
 // Apply makes a change on all nodes, and returns those that have not confirmed it. The others keep the change.
 func (c *Cluster) Apply(ctx context.Context, change Change) (unconfirmed []string) {
-	nodes := slices.Concat([]string{c.Node}, c.Peers.Others())
+	return c.applyAtAll(ctx, slices.Concat([]string{c.Node}, c.Peers.Others()), change)
+}
+
+// Release ends the pause at the other nodes, if this one has begun it. Call it when the node stops.
+func (c *Cluster) Release(ctx context.Context) {
+	if c.Gate.Origin().Node != c.Node {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	c.applyAtAll(ctx, c.Peers.Others(), Change{}) // at a node that misses it, the pause runs out
+}
+
+// FollowMaster ends the pause of a former master. master is "" during an election.
+func (c *Cluster) FollowMaster(master string) {
+	ended := c.Gate.endUnlessOf(master)
+	if ended {
+		c.Logger.Info("CLIENT PAUSE has ended with the master's role: Redis clients continue")
+	}
+}
+
+func (c *Cluster) applyAtAll(ctx context.Context, nodes []string, change Change) (unconfirmed []string) {
 	errs := make([]error, len(nodes))
 	var calls sync.WaitGroup
 	for i, node := range nodes {
@@ -86,8 +116,9 @@ func (c *Cluster) applyHere(ctx context.Context, change Change) error {
 		c.Gate.End()
 		return nil
 	}
+	c.FollowMaster(change.Origin.Master)
 	c.Logger.Info("CLIENT PAUSE: Redis clients wait", "length", change.Length, "only_writes", change.Mode == Writes)
-	c.Gate.Begin(change.Mode, change.Length)
+	c.Gate.Begin(change)
 	return c.drain(ctx)
 }
 

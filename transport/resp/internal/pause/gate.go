@@ -24,10 +24,11 @@ const (
 type Gate struct {
 	mode atomic.Uint32 // changed under mu
 
-	mu    sync.Mutex
-	until time.Time
-	timer *time.Timer
-	ended chan struct{} // nil without a pause
+	mu     sync.Mutex
+	origin Origin // of the change that has set until
+	until  time.Time
+	timer  *time.Timer
+	ended  chan struct{} // nil without a pause
 }
 
 // Mode costs one atomic load.
@@ -41,19 +42,21 @@ func (g *Gate) Ended() <-chan struct{} {
 }
 
 // Begin starts a pause. As in Redis, it never shortens or weakens the present one.
-func (g *Gate) Begin(mode Mode, length time.Duration) {
+func (g *Gate) Begin(change Change) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.mode.Store(uint32(max(mode, g.Mode())))
-	until := time.Now().Add(length)
+	g.mode.Store(uint32(max(change.Mode, g.Mode())))
+	until := time.Now().Add(change.Length)
 	switch {
 	case g.ended == nil:
 		g.ended = make(chan struct{})
+		g.origin = change.Origin
 		g.until = until
-		g.timer = time.AfterFunc(length, g.expire)
+		g.timer = time.AfterFunc(change.Length, g.expire)
 	case until.After(g.until):
+		g.origin = change.Origin
 		g.until = until
-		g.timer.Reset(length)
+		g.timer.Reset(change.Length)
 	}
 }
 
@@ -72,6 +75,24 @@ func (g *Gate) End() {
 	g.endLocked()
 }
 
+// Origin returns that of the present pause, or zero.
+func (g *Gate) Origin() Origin {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.origin
+}
+
+// endUnlessOf ends a pause that began under another master.
+func (g *Gate) endUnlessOf(master string) (ended bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if master == "" || g.origin.Master == "" || master == g.origin.Master {
+		return false
+	}
+	g.endLocked()
+	return true
+}
+
 func (g *Gate) endLocked() {
 	if g.ended == nil {
 		return
@@ -80,4 +101,5 @@ func (g *Gate) endLocked() {
 	g.timer.Stop()
 	close(g.ended)
 	g.ended = nil
+	g.origin = Origin{}
 }

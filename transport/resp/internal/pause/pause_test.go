@@ -14,9 +14,9 @@ func TestAPauseOnlyGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g Gate
 		begun := time.Now()
-		g.Begin(All, time.Minute)
-		g.Begin(Writes, time.Hour)
-		g.Begin(Writes, time.Second)
+		g.Begin(Change{Mode: All, Length: time.Minute})
+		g.Begin(Change{Mode: Writes, Length: time.Hour})
+		g.Begin(Change{Mode: Writes, Length: time.Second})
 		if g.Mode() != All {
 			t.Errorf("the mode is %d, want All", g.Mode())
 		}
@@ -35,7 +35,7 @@ func TestANodeConfirmsAfterItsRunningWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w writer
 		c := Cluster{Gate: new(Gate), Logger: slog.New(slog.DiscardHandler), Connections: func() []Connection { return []Connection{&w} }}
-		message := op.EncodeDetail(Change{Writes, time.Hour})
+		message := op.EncodeDetail(Change{Mode: Writes, Length: time.Hour})
 		if err := c.Handle(t.Context(), message); err == nil {
 			t.Error("confirmed while a write hangs")
 		}

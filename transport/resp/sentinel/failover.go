@@ -1,0 +1,54 @@
+package sentinel
+
+import (
+	"context"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+const errNoReplica = wire.Error("NOGOODSLAVE No suitable replica to promote")
+
+// failOver is SENTINEL FAILOVER. It replies when the master has resigned.
+func (s *session) failOver(r *wire.Reply) error {
+	if err := s.requireAdmin(); err != nil {
+		return err
+	}
+	cfg := &s.server.cfg
+	if cfg.FailOver == nil {
+		return errNoReplica
+	}
+	s.server.awaitMaster()
+	ctx, cancel := context.WithTimeout(s.server.ctx, ioTimeout)
+	defer cancel()
+	err := cfg.FailOver(ctx)
+	switch {
+	case err == nil:
+		cfg.Logger.Info("SENTINEL FAILOVER: the master has resigned", "remote", s.socket.RemoteAddr())
+		r.OK()
+		return nil
+	case err.Kind == op.KindInvalid:
+		return errNoReplica
+	case err.Kind == op.KindConflict:
+		return wire.Error("INPROG Failover already in progress")
+	}
+	return wire.Error("ERR the failover has failed: " + err.Message)
+}
+
+// requireAdmin finds the user as the Redis port does.
+func (s *session) requireAdmin() error {
+	users := s.server.cfg.Users
+	u := users.Recognized(s.user, func() string { return certs.UserAt(s.socket) })
+	if u.Name() == "" {
+		u = users.WithoutSecret("default")
+	}
+	switch {
+	case u.MayAll():
+		return nil
+	case u.Name() == "":
+		return wire.Error("NOAUTH Authentication required.")
+	}
+	return wire.NoPermission(access.Admin)
+}
