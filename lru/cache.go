@@ -59,6 +59,7 @@ type Cache struct {
 
 	classifier Classifier
 	partitions []partition
+	ranking    ranking
 	separated  bool    // some partition is
 	ttlPlaces  *sparse // of nodes in the deadlines of their partitions
 	kept       order   // not evictable now, but perhaps under the next classifier

@@ -20,6 +20,13 @@ func (b byLength) Policy(i int) Policy { return b[i].policy }
 
 func (b byLength) SeparatesVolatile(i int) bool { return b[i].separated }
 
+func (b byLength) Revision() (policies uint64) {
+	for i := range b {
+		policies = policies<<2 | uint64(b[i].policy)
+	}
+	return policies
+}
+
 func (b byLength) Classify(key []byte, _ uint8, protected, expires bool) (int, bool) {
 	i := len(key) % len(b)
 	return i, (!protected || b[i].protected) && (expires && b[i].expiring || !expires && b[i].permanent)

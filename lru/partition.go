@@ -7,6 +7,7 @@ package lru
 // protected items of kinds above [OwnKinds].
 //
 // It may also have a method SeparatesVolatile(partition int) bool, see [Cache.VolatileVictimOf]. That is asked once for each partition.
+// A method Revision() uint64 makes [Cache.Coldest] faster. Its result must change whenever a policy does.
 type Classifier interface {
 	// Partitions returns their number, at least 1.
 	Partitions() int
@@ -30,6 +31,8 @@ type partition struct {
 	volatile  lists   // their twins, for the items that expire; empty unless separated
 	separated bool    // see volatile.go
 	deadlines *expiry // of the items that expire; nil unless the policy is TTL
+	newest    uint64  // no item has a higher stamp
+	stale     bool    // it is in ranking.stale
 }
 
 type lists struct{ plain, used, sticky order }
@@ -52,6 +55,7 @@ func (c *Cache) divide(by Classifier) {
 	c.classifier, c.partitions, c.ttlPlaces = by, make([]partition, by.Partitions()), new(sparse)
 	c.kept = order{nodes: &c.nodes, unmarked: true}
 	c.separated = false
+	c.ranking = ranking{stale: make([]int, 0, len(c.partitions))}
 	s, separates := by.(separator)
 	for i := range c.partitions {
 		c.partitions[i] = partition{lists: empty, volatile: empty, separated: separates && s.SeparatesVolatile(i)}
@@ -62,7 +66,7 @@ func (c *Cache) divide(by Classifier) {
 	}
 }
 
-// home returns the list of a classified node, and its partition's deadlines if it is among them.
+// home returns the list of a classified node, and its partition's deadlines if it is among them. It precedes each change of these.
 func (c *Cache) home(i uint32) (list *order, deadlines *expiry) {
 	n := c.nodes.at(i)
 	if n.kind() == EventKind {
@@ -72,7 +76,10 @@ func (c *Cache) home(i uint32) (list *order, deadlines *expiry) {
 	if !evictable {
 		return &c.kept, nil
 	}
-	switch p := &c.partitions[number]; {
+	p := &c.partitions[number]
+	p.newest = max(p.newest, n.moved())
+	c.markStale(number)
+	switch {
 	case !n.has(flagExpires):
 		return p.of(n), nil
 	case p.separated:

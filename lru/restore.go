@@ -31,7 +31,7 @@ func RestoreIn(m Memory, stamp uint64, by Classifier, unclassified Stamps, items
 	c := NewIn(m)
 	c.stamp, c.backlog.Stamps = stamp, unclassified
 	c.divide(by)
-	pending := unlinked{cache: c, waiting: order{nodes: &c.nodes, unmarked: true}}
+	pending := unlinked{cache: c, waiting: order{nodes: &c.nodes, unmarked: true}, indexes: map[*order]uint32{}}
 	for r, err := range items {
 		if err != nil {
 			return nil, fmt.Errorf("restore item %d: %w", c.length, err)
@@ -56,8 +56,9 @@ func RestoreIn(m Memory, stamp uint64, by Classifier, unclassified Stamps, items
 // would be read in random order, and in a [Memory] that can cost a page fault.
 type unlinked struct {
 	cache   *Cache
-	waiting order    // the list for unclassified nodes
-	lists   []*order // until a node is linked, its field older is an index into these
+	waiting order             // the list for unclassified nodes
+	lists   []*order          // until a node is linked, its field older is an index into these
+	indexes map[*order]uint32 // in lists
 }
 
 // add does all that [Cache.attach] does, except that it only notes the list.
@@ -78,12 +79,13 @@ func (u *unlinked) add(i uint32) {
 }
 
 func (u *unlinked) indexOf(list *order) uint32 {
-	index := slices.Index(u.lists, list)
-	if index < 0 {
-		index = len(u.lists)
+	index, known := u.indexes[list]
+	if !known {
+		index = uint32(len(u.lists))
+		u.indexes[list] = index
 		u.lists = append(u.lists, list)
 	}
-	return uint32(index)
+	return index
 }
 
 // link puts the nodes into their lists. It fails if two have the same stamp.

@@ -30,28 +30,13 @@ func (c *Cache) VictimOf(partition int, p Policy, began uint64) (Ref, bool) {
 	return c.refIfAny(c.victim(&c.partitions[partition], p, began, allItems))
 }
 
-// Coldest returns the partition whose next victim was used least recently. It is 0 if nothing can be evicted.
-func (c *Cache) Coldest(began uint64) (partition int) { return c.coldest(began, allItems) }
-
-func (c *Cache) coldest(began uint64, among scope) (partition int) {
-	if len(c.partitions) == 1 {
-		return 0
-	}
-	least := uint64(MaxStamp + 1)
-	for i := range c.partitions {
-		if n := c.victim(&c.partitions[i], c.classifier.Policy(i), began, among); n != 0 && c.stampOf(n) < least {
-			partition, least = i, c.stampOf(n)
-		}
-	}
-	return partition
-}
-
 // scope says which items of a partition that separates volatile ones can be the victim.
 type scope uint8
 
 const (
 	allItems scope = iota
 	volatileItems
+	scopes // their number
 )
 
 // candidate is the oldest node of a list or of a pair of lists, with the bytes of all their nodes.

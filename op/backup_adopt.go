@@ -1,6 +1,10 @@
 package op
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/redis/database"
+)
 
 // Adopt puts records of a backup into a slot, with the versions that they had. They must be in the order of their
 // versions. A record that was written here since keeps its value only if its version is higher: a restore is for
@@ -59,6 +63,8 @@ func (o Adopt) check(l Limits) *Error {
 		switch {
 		case len(r.Key) == 0 || len(r.Key) > maxAnyKey && l.CheckKey(r.Key) != nil:
 			return l.CheckKey(r.Key)
+		case database.IsHigh(r.Key) && !l.facts().Tenants:
+			return l.takesHighDatabases()
 		case l.Hash.SlotOf(r.Key) != o.OnSlot:
 			return Invalid("key", "%s is in slot %d, not in %d", quoted(r.Key), l.Hash.SlotOf(r.Key), o.OnSlot)
 		case KindOf(r.Key) == TermKind:

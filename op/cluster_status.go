@@ -113,6 +113,8 @@ type ReplicaStatus struct {
 	Expiring int64 `codec:"expiring,omitempty"` // the part of Keys with a time to live
 	// Databases divides Keys and Expiring. It is nil if all keys are in database 0.
 	Databases *DatabaseCounts `codec:"databases,omitempty"`
+	// HighDatabases continues it from database 16 on. It is nil if these have no keys.
+	HighDatabases *KeyCounts `codec:"high_databases,omitempty"`
 
 	Protected    int64 `codec:"protected"`     // the part of Bytes that is never evicted
 	Sessions     int64 `codec:"sessions"`      // with those that have ended but are not yet removed
@@ -161,8 +163,11 @@ type ReplicaStatus struct {
 	Last     LastEntry `codec:"last,omitempty"`     // from a replica that knows no leader
 }
 
-// DatabaseCounts has the number of keys in each database of Redis clients.
+// DatabaseCounts has the number of keys in each of the first 16 databases of Redis clients.
 type DatabaseCounts [16]KeyCount
+
+// KeyCounts has the number of keys by database. It leaves out empty databases.
+type KeyCounts map[int]KeyCount
 
 // KeyCount is a number of keys.
 type KeyCount struct {

@@ -131,6 +131,8 @@ const (
 	ColdReplicas = 57
 	// FewerReplicas is the level of release 1.3.1. From it on, the setting replicas can be lowered. See docs/decisions/0046-members.md.
 	FewerReplicas = 58
+	// Tenants is the level from which a cluster can have 1,024 databases, and a rule for each. See docs/decisions/0035-feature-levels.md.
+	Tenants = 59
 )
 
 // takes refuses an operation that a node of the cluster may not know.
@@ -139,6 +141,10 @@ func (l Limits) takes(s *Spec) *Error {
 		return nil
 	}
 	return Invalid("code", "%s needs feature level %d, and the cluster is at level %d: update all nodes, then run ringraft cluster upgrade", s.Name, s.Since, l.Features)
+}
+
+func (l Limits) takesHighDatabases() *Error {
+	return l.takes(&Spec{Name: "a database from 16 on", Since: Tenants})
 }
 
 // Check returns why a cluster with the limits l refuses o, or nil.

@@ -1,5 +1,11 @@
 package op
 
+import (
+	"cmp"
+
+	"github.com/ringraft/ringraft/internal/redis/database"
+)
+
 // Flush removes the keys of some databases of Redis clients from a group, with their media types. They are absent at once. Sweeps free
 // their memory later, unless that takes less than Limit steps of a [Sweep]. See docs/decisions/0101-flush.md.
 //
@@ -8,22 +14,24 @@ package op
 type Flush struct {
 	// Slots are all that the sender expects the group to have, in ascending order. So the flush is refused if a split has moved some.
 	Slots     []uint16
-	Databases uint16 // bit n stands for database n
+	Databases uint16 // bit n stands for database n. All 16 bits together also stand for all higher databases
 	Limit     int
+	// HighDatabase is one database from 16 on, in the place of Databases, or 0. It needs the feature level Tenants.
+	HighDatabase int
 }
 
 func (Flush) Code() Code          { return CodeFlush }
 func (o Flush) NumSlots() int     { return len(o.Slots) }
 func (o Flush) Slot(i int) uint16 { return o.Slots[i] }
 
-// Flushed returns the databases, and whether the keys are deleted one by one afterwards.
+// Flushed returns Databases, and whether the keys are deleted one by one afterwards.
 func (o Flush) Flushed() (databases uint16, keyByKey bool) { return o.Databases, false }
 
-func (o Flush) Check(Limits) *Error {
+func (o Flush) Check(l Limits) *Error {
 	if len(o.Slots) == 0 {
 		return Invalid("slots", "there are none")
 	}
-	return checkAtLeast("limit", int64(o.Limit), 0)
+	return cmp.Or(checkAtLeast("limit", int64(o.Limit), 0), checkFlushed(o.Databases, o.HighDatabase, l))
 }
 
 func (o Flush) AppendTo(b []byte) []byte {
@@ -31,15 +39,15 @@ func (o Flush) AppendTo(b []byte) []byte {
 	for _, slot := range o.Slots {
 		bits[slot/8] |= 1 << (slot % 8)
 	}
-	return appendInt(appendUint(appendBytes(b, bits[:]), uint64(o.Databases)), int64(o.Limit))
+	return appendInt(appendFlushed(appendBytes(b, bits[:]), o.Databases, o.HighDatabase), int64(o.Limit))
 }
 
 func (r *reader) flush() Op {
 	bits := r.bytes("slots")
-	databases := r.uint("databases")
-	o := Flush{Databases: uint16(databases), Limit: int(r.int("limit"))}
-	if len(bits) != Slots/8 || databases != uint64(o.Databases) {
-		r.fail("flush: needs a bit for each of %d slots, and for each of %d databases", Slots, len(DatabaseCounts{}))
+	low, high := r.flushed()
+	o := Flush{Databases: low, HighDatabase: high, Limit: int(r.int("limit"))}
+	if len(bits) != Slots/8 {
+		r.fail("flush: needs a bit for each of %d slots", Slots)
 		return o
 	}
 	for slot := range uint16(Slots) {
@@ -59,32 +67,56 @@ func (o Flush) Apply(s State) Result {
 
 // NoteFlush changes nothing. It comes before a flush that deletes keys one by one, so that the archive finds each flush in the log.
 type NoteFlush struct {
-	OnSlot    uint16 // one of the group
-	Databases uint16 // as in Flush
+	OnSlot       uint16 // one of the group
+	Databases    uint16 // as in Flush
+	HighDatabase int    // as in Flush
 }
 
-func (NoteFlush) Code() Code          { return CodeNoteFlush }
-func (NoteFlush) NumSlots() int       { return 1 }
-func (o NoteFlush) Slot(int) uint16   { return o.OnSlot }
-func (NoteFlush) Check(Limits) *Error { return nil }
+func (NoteFlush) Code() Code              { return CodeNoteFlush }
+func (NoteFlush) NumSlots() int           { return 1 }
+func (o NoteFlush) Slot(int) uint16       { return o.OnSlot }
+func (o NoteFlush) Check(l Limits) *Error { return checkFlushed(o.Databases, o.HighDatabase, l) }
 
 // Flushed is as [Flush.Flushed].
 func (o NoteFlush) Flushed() (databases uint16, keyByKey bool) { return o.Databases, true }
 
 func (o NoteFlush) AppendTo(b []byte) []byte {
-	return appendUint(appendUint(b, uint64(o.OnSlot)), uint64(o.Databases))
+	return appendFlushed(appendUint(b, uint64(o.OnSlot)), o.Databases, o.HighDatabase)
 }
 
 func (r *reader) noteFlush() Op {
 	slot := r.slot("slot")
-	databases := r.uint("databases")
-	if databases != uint64(uint16(databases)) {
-		r.fail("note-flush: there are only %d databases", len(DatabaseCounts{}))
-	}
-	return NoteFlush{OnSlot: slot, Databases: uint16(databases)}
+	low, high := r.flushed()
+	return NoteFlush{OnSlot: slot, Databases: low, HighDatabase: high}
 }
 
 func (o NoteFlush) Apply(s State) Result {
 	asGroup(s).NoteFlush(o)
 	return Result{}
+}
+
+// The databases of a flush are encoded as one number: the bitmap of the low ones, or a high one above those 16 bits.
+
+func appendFlushed(b []byte, low uint16, high int) []byte {
+	return appendUint(b, uint64(high)<<database.LowCount|uint64(low))
+}
+
+func (r *reader) flushed() (low uint16, high int) {
+	encoded := r.uint("databases")
+	low = uint16(encoded)
+	high = int(min(encoded>>database.LowCount, database.Count))
+	if err := checkFlushed(low, high, Limits{}); err != nil {
+		r.fail("%v", err)
+	}
+	return low, high
+}
+
+func checkFlushed(low uint16, high int, l Limits) *Error {
+	switch {
+	case high == 0:
+		return nil
+	case low != 0 || high < database.LowCount || high >= database.Count:
+		return Invalid("databases", "must be a bitmap of the first %d, or one of the others up to %d", database.LowCount, database.Count-1)
+	}
+	return l.takesHighDatabases()
 }

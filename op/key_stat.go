@@ -2,7 +2,7 @@ package op
 
 // Stat reads all about Key but its value: whether it exists and how long it lives.
 // Result: Found, Version, TTL; Number is the value's length in bytes. Of a collection, Value has its type.
-// Outside of transactions, Number includes the logical bytes of its pages.
+// Number includes the logical bytes of its pages. In a transaction, that needs the feature level Tenants.
 type Stat struct{ Key []byte }
 
 func (Stat) Code() Code                 { return CodeStat }

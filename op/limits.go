@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
 const (
@@ -15,10 +16,8 @@ const (
 	MaxLongElement = 64 << 20
 	// MaxKey is the length of the longest key below that level, in bytes. The shortest key has one byte.
 	MaxKey = 4 << 10
-	// longestDatabasePrefix is how many bytes the key of a Redis client can have in front of its name.
-	longestDatabasePrefix = len("@db15:")
 	// maxClientKey is the length of the longest key that passes CheckKey.
-	maxClientKey = MaxLongKey + longestDatabasePrefix
+	maxClientKey = MaxLongKey + database.LongestPrefix
 	// MaxValueLimit is the highest value of the setting max-value-bytes, and that of a new cluster.
 	MaxValueLimit = 16 << 20
 	// DefaultMaxValue is the setting max-value-bytes of a cluster that release 1.0.0 has formed.
@@ -53,6 +52,8 @@ type Limits struct {
 	Features uint64
 	// Hash is that of the cluster, for operations that name both a key and its slot.
 	Hash Hash
+	// Databases is how many databases Redis clients can select. 0 allows all that this version knows.
+	Databases int
 }
 
 // TakesLongValues reports whether strings and elements may have more than MaxValueLimit bytes, and so more than a message.
@@ -112,14 +113,17 @@ func (l Limits) CheckKey(key []byte) *Error {
 	switch {
 	case len(key) == 0:
 		return Invalid("key", "is empty; a key has 1 to %d bytes", l.MaxKey())
+	case key[0] == attachedPrefix[0] && !l.facts().Tenants && database.IsHigh(key):
+		return errReservedKey()
 	case len(key) <= MaxKey:
 		return nil
 	case !l.facts().Transfers:
 		return Invalid("key", "has %d bytes; the limit is %d%s", len(key), MaxKey, untilUpgrade)
 	}
-	length := len(key)
-	if bytes.HasPrefix(key, []byte("@db")) {
-		length -= bytes.IndexByte(key[:longestDatabasePrefix], ':') + 1
+	_, name := database.Split(key)
+	length := len(name)
+	if bytes.HasPrefix(key, []byte("@db")) { // releases have also stored @db16: and the like with this length
+		length = len(key) - bytes.IndexByte(key[:len("@db15:")], ':') - 1
 	}
 	if length > MaxLongKey {
 		return Invalid("key", "has %d bytes; the limit is %d", length, MaxLongKey)

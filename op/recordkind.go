@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"slices"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
 // RecordKind says what a record is for. A record of another kind than ValueKind is attached: the
@@ -100,7 +102,7 @@ var kindTraits = [...]KindTraits{
 // Has reports whether records of this kind have all of the traits.
 func (k RecordKind) Has(all KindTraits) bool { return kindTraits[k]&all == all }
 
-// kindLetters are the letters of the kinds from MediaKind on. Each stands for one kind for ever.
+// kindLetters are the letters of the kinds from MediaKind on. Each stands for one kind for ever. The high databases have taken @.
 const kindLetters = "tcawolgrmpxifenudqvskj"
 
 // attachedPrefix is what the keys of attached records start with. The slot, big-endian, the
@@ -109,7 +111,7 @@ const attachedPrefix = "\x00ringraft\x00"
 
 // EmptyKey stores what Redis clients have at the empty key of database 0, since operations take no empty key. It names no slot, so it
 // is a client's own record.
-const EmptyKey = attachedPrefix + "empty"
+const EmptyKey = database.EmptyKey
 
 // attachedHead is the length of such a key without the name.
 const attachedHead = len(attachedPrefix) + 3
@@ -159,7 +161,7 @@ func attachedSlot(key []byte) (slot uint16, attached bool) {
 		return 0, false
 	}
 	slot = binary.BigEndian.Uint16(key[len(attachedPrefix):])
-	return slot, slot < Slots
+	return slot, slot < Slots && !database.IsHigh(key)
 }
 
 // CheckClientKey refuses a key that belongs to an attached record.
@@ -167,6 +169,10 @@ func CheckClientKey(key []byte) *Error {
 	if KindOf(key) == ValueKind {
 		return nil
 	}
+	return errReservedKey()
+}
+
+func errReservedKey() *Error {
 	return Invalid("key", "starts with %q: the nodes keep records of their own there; choose another key", attachedPrefix)
 }
 

@@ -1,6 +1,7 @@
 package op
 
 import (
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -17,6 +18,9 @@ func (r *reader) setRule() Op              { return SetRule{Rule: r.rule(), Remo
 func (o SetRule) Check(l Limits) *Error {
 	if err := o.Rule.Check(); err != nil {
 		return Invalid("rule", "%v", err)
+	}
+	if database.IsHigh([]byte(o.Rule.Prefix)) && !o.Remove {
+		return l.takesHighDatabases()
 	}
 	if o.Rule.NoRedelivery {
 		return l.takes(&Spec{Name: "no-redelivery", Since: RedeliveryRules})
@@ -93,7 +97,7 @@ func (g GroupRules) decode() (rules []rule.Rule, slots int, quotas []int64, err 
 	}
 	r := reader{b: []byte(g)}
 	slots = int(min(r.uint("slots"), Slots))
-	for range r.list("rules", rule.MaxRules) {
+	for range r.list("rules", rule.MaxRules+database.Count) {
 		rules = append(rules, r.rule())
 	}
 	if len(r.b) > 0 {

@@ -173,6 +173,8 @@ type GroupSettings struct {
 	SafeEviction bool
 	// LongRecords lets commands in the log store elements of [MaxLongElement] bytes. It needs SafeEviction, and the feature level Transfers.
 	LongRecords bool
+	// Tenants turns on the fixes of the feature level of this name. docs/decisions/0035-feature-levels.md lists them. It needs LongRecords.
+	Tenants bool
 	// Rules need the feature level MemoryRules. Packed does not have them.
 	Rules GroupRules
 }
@@ -187,8 +189,9 @@ const (
 	EvictS3FIFO
 )
 
-// Where [GroupSettings.Packed] has LongRecords, SafeEviction, Compact, the policy, Routine, DensePages, LikeRedis and Corrected.
+// Where [GroupSettings.Packed] has Tenants, LongRecords, SafeEviction, Compact, the policy, Routine, DensePages, LikeRedis and Corrected.
 const (
+	tenantsBit      = 1 << 52
 	longRecordsBit  = 1 << 53
 	safeEvictionBit = 1 << 54
 	compactBit      = 1 << 55
@@ -224,6 +227,9 @@ func (s GroupSettings) Packed() int64 {
 	if packed&safeEvictionBit != 0 && s.LongRecords {
 		packed |= longRecordsBit
 	}
+	if packed&longRecordsBit != 0 && s.Tenants {
+		packed |= tenantsBit
+	}
 	return packed
 }
 
@@ -257,9 +263,14 @@ func UnpackSettings(packed int64, epoch uint64) (GroupSettings, error) {
 	if isLong {
 		packed -= longRecordsBit
 	}
+	hasTenants := isLong && packed&tenantsBit != 0
+	if hasTenants {
+		packed -= tenantsBit
+	}
 	s := GroupSettings{MaxBytes: packed, Epoch: epoch, Corrected: corrected, LikeRedis: like, DensePages: dense, Routine: isRoutine, Compact: isCompact}
 	s.SafeEviction = isSafe
 	s.LongRecords = isLong
+	s.Tenants = hasTenants
 	if policy := packed >> evictionShift; policy > 0 {
 		if policy > int64(rule.NoEviction) {
 			return s, fmt.Errorf("eviction: policy %d is unknown", policy)

@@ -1,7 +1,9 @@
 package op
 
 import (
+	"encoding/binary"
 	"fmt"
+	"strings"
 
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/compat/ability"
@@ -49,8 +51,25 @@ func (o *overlay) KeptBytes(key []byte) int64     { return asWriter(o.State).Kep
 // Workspace returns nil, because an overlay does not copy the values that it stores.
 func (o *overlay) Workspace() *Workspace { return nil }
 
-// PageBytes returns 0, as the state of a group does.
-func (o *overlay) PageBytes(uint16, uint64) int64 { return 0 }
+// PageBytes includes the pages that the rehearsal has changed.
+func (o *overlay) PageBytes(slot uint16, id uint64) int64 {
+	if !o.Switches().Tenants {
+		return 0
+	}
+	bytes := asReader(o.State).PageBytes(slot, id)
+	prefix := string(AttachedKey(slot, PageKind, binary.BigEndian.AppendUint64(nil, id)))
+	for _, name := range o.order {
+		if !strings.HasPrefix(name, prefix) {
+			continue
+		}
+		key := []byte(name)
+		bytes += o.cost(key, o.changed[name])
+		if old, found := o.State.Peek(key); found {
+			bytes -= o.cost(key, &old)
+		}
+	}
+	return bytes
+}
 
 func (o *overlay) find(key []byte, below func([]byte) (Record, bool)) (Record, bool) {
 	rec, ok := o.changed[string(key)]

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
 // Event is something that happened to the cluster.
@@ -94,9 +95,9 @@ func (e Event) String() string {
 	case LockBroken:
 		return fmt.Sprintf("the lock %q was taken from its holder, token %d", e.Lock, e.Token)
 	case RuleSet:
-		return fmt.Sprintf("rule for %q set: %s", e.Setting, e.Value)
+		return fmt.Sprintf("rule for %s set: %s", database.Quote(e.Setting), e.Value)
 	case RuleRemoved:
-		return fmt.Sprintf("rule for %q removed", e.Setting)
+		return fmt.Sprintf("rule for %s removed", database.Quote(e.Setting))
 	case Flushed:
 		return fmt.Sprintf("%s by user %q from %s", e.Value, e.User, e.Client)
 	case UndoBegun:

@@ -222,5 +222,5 @@ func (l layout) underMaxMemory(shares int64) int64 {
 
 // Limits returns the limits of the cluster's operations, with those of keys, strings and elements.
 func (m Map) Limits() op.Limits {
-	return op.Limits{MaxValue: int(m.Settings.MaxValueBytes), Features: m.FeatureLevel, Hash: m.Hash}
+	return op.Limits{MaxValue: int(m.Settings.MaxValueBytes), Features: m.FeatureLevel, Hash: m.Hash, Databases: m.Settings.NumDatabases()}
 }

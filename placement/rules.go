@@ -89,6 +89,9 @@ func (m Map) checkRules() error {
 	if len(m.Rules) > 0 && !compat.At(m.FeatureLevel).MemoryRules {
 		return refuse("rule", "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.MemoryRules)
 	}
+	if len(m.Rules) > rule.MaxRules && !compat.At(m.FeatureLevel).Tenants {
+		return refuse("rule", "a cluster can have %d rules; remove one first", rule.MaxRules)
+	}
 	if err := rule.CheckAll(m.Rules); err != nil {
 		return refuse("rule", "%v", err)
 	}

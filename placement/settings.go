@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -44,6 +46,8 @@ type Settings struct {
 	// MemoryCopies is how many replicas of each group are warm, or 0 for all. It depends on [Map.Copies], so only [Map.WithSetting]
 	// changes it.
 	MemoryCopies int `codec:"memory_copies,omitempty"`
+	// Databases is how many databases Redis clients can select. 0 is 16.
+	Databases int64 `codec:"databases,omitempty"`
 }
 
 // TellsOf reports whether Redis clients hear of one of the kinds of changes, each a letter of notify-keyspace-events.
@@ -55,6 +59,9 @@ func (s Settings) TellsOf(letters string) bool {
 func (s Settings) Patience() time.Duration {
 	return time.Duration(max(cmp.Or(s.ReplaceAfter, usualPatience), 0)) * time.Millisecond
 }
+
+// NumDatabases returns the setting databases.
+func (s Settings) NumDatabases() int { return max(int(s.Databases), database.LowCount) }
 
 // Speed returns how many bytes a node may send to replicas that join, per second.
 func (s Settings) Speed() int64 { return cmp.Or(s.MoveRate, usualMoveRate) }
@@ -83,6 +90,7 @@ type setting struct {
 	least, most, usual int64    // usual is the default
 	words              []string // for the values 0, 1, and so on; without them the value is a size in bytes
 	isTime             bool     // the value is in ms, and -1 is off
+	isCount            bool     // the value is a plain number
 	isLetters          bool     // the value is a selection of keyEventLetters
 	since              uint64   // the feature level that it needs
 	field              func(*Settings) *int64
@@ -145,6 +153,11 @@ func settings() []setting {
 			name: "maxmemory", meaning: "logical bytes of records that each node holds, or 0 to leave that to --memory; a size makes max-bytes auto",
 			least: MinCapacity, most: MaxCapacity, since: op.MemoryRules,
 			field: func(s *Settings) *int64 { return &s.MaxMemory },
+		},
+		{
+			name: "databases", meaning: "how many databases Redis clients can select",
+			isCount: true, least: database.LowCount, most: database.Count, usual: database.LowCount, since: op.Tenants,
+			field: func(s *Settings) *int64 { return &s.Databases },
 		},
 	}
 }
@@ -223,7 +236,7 @@ func (s Settings) check() error {
 
 func (d setting) check(n int64) error {
 	switch {
-	case d.isTime && n > d.most:
+	case d.isTime && n > d.most, d.isCount && (n < d.least || n > d.most):
 		return refuse(d.name, "is %s; it must lie %s", d.format(n), d.bounds())
 	case n != d.usual && (n < d.least || n > d.most):
 		return refuse(d.name, "is %d bytes; it must lie %s", n, d.bounds())
@@ -237,6 +250,8 @@ func (d setting) format(n int64) string {
 		return d.words[n]
 	case d.isLetters:
 		return formatLetters(n)
+	case d.isCount:
+		return strconv.FormatInt(n, 10)
 	case d.isTime && n < 0:
 		return "off"
 	case d.isTime:
@@ -249,6 +264,12 @@ func (d setting) parse(value string) (int64, error) {
 	switch {
 	case d.isLetters:
 		return parseLetters(value)
+	case d.isCount:
+		n, err := strconv.ParseInt(value, 10, 64)
+		if err != nil {
+			return 0, fmt.Errorf("is %.40q; it must be a number %s", value, d.bounds())
+		}
+		return n, nil
 	case d.isTime && value == "off":
 		return -1, nil
 	case d.isTime:
@@ -276,7 +297,7 @@ func (d setting) bounds() string {
 	case d.isTime:
 		return fmt.Sprintf("between 1m and %dh", d.most/time.Hour.Milliseconds())
 	}
-	return "between " + FormatSize(d.least) + " and " + FormatSize(d.most)
+	return "between " + d.format(d.least) + " and " + d.format(d.most)
 }
 
 func formatLetters(n int64) (value string) {

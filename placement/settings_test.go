@@ -72,7 +72,7 @@ func TestListTellsAllThatSetNeeds(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if want := []string{"max-bytes", "max-value-bytes", "read-leases", "replace-after", "move-rate", "notify-keyspace-events", "balance", "durability", "eviction", "maxmemory-policy", "maxmemory"}; !slices.Equal(names, want) {
+	if want := []string{"max-bytes", "max-value-bytes", "read-leases", "replace-after", "move-rate", "notify-keyspace-events", "balance", "durability", "eviction", "maxmemory-policy", "maxmemory", "databases"}; !slices.Equal(names, want) {
 		t.Errorf("names %v, want %v", names, want)
 	}
 	if again != s {

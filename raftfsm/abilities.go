@@ -42,6 +42,7 @@ func (s *state) Switches() compat.Switches {
 		Compact:      s.settings.Compact,
 		SafeEviction: s.settings.SafeEviction,
 		LongRecords:  s.settings.LongRecords,
+		Tenants:      s.settings.Tenants,
 	}
 }
 
@@ -51,8 +52,13 @@ func (v *view) Switches() compat.Switches {
 	return compat.Switches{Corrected: true, LikeRedis: true, Routine: settings.Routine, Compact: settings.Compact}
 }
 
-// PageBytes returns 0. Sessions store the results of the log, so a change would need a switch.
-func (s *state) PageBytes(uint16, uint64) int64 { return 0 }
+// PageBytes needs a switch, because sessions store the results of the log.
+func (s *state) PageBytes(slot uint16, id uint64) int64 {
+	if !s.settings.Tenants {
+		return 0
+	}
+	return s.records.partitions.pages[collectionID{uint64(slot), id}].bytes
+}
 
 // The parts of the state answer these methods.
 

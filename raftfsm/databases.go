@@ -6,27 +6,123 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// databases counts the keys with the prefixes @db1: to @db15:, see docs/decisions/0089-executor.md. The counts follow from the
-// records, so neither snapshots nor digests have them.
-type databases op.DatabaseCounts
+// This file counts the keys of each database, see docs/decisions/0089-executor.md. The counts follow from the records, so neither
+// snapshots nor digests have them.
 
-// add counts a record. The sign is 1 for a new record and -1 for a removed one.
-func (d *databases) add(key []byte, it *lru.Item, sign int64) {
-	if db, _ := database.Split(key); db != 0 {
-		d[db].Keys += sign
-		if it.Deadline != 0 {
-			d[db].Expiring += sign
-		}
-	}
+// databases counts keys by database and slot. A database takes memory only once it has had a key.
+type databases struct {
+	all      keyCounts
+	byNumber []*keyCounts
 }
 
-// divide returns the counts of all databases. Database 0 has the rest of the total.
-func (d *databases) divide(total op.KeyCount) op.DatabaseCounts {
-	all := op.DatabaseCounts(*d)
-	for _, n := range d {
-		total.Keys -= n.Keys
-		total.Expiring -= n.Expiring
+// add counts a client's record. The sign is 1 for a new record and -1 for a removed one.
+func (d *databases) add(slot uint16, key []byte, it *lru.Item, sign int64) {
+	db, _ := database.Split(key)
+	change := op.KeyCount{Keys: sign}
+	if it.Deadline != 0 {
+		change.Expiring = sign
 	}
-	all[0] = total
-	return all
+	d.addTo(db, slot, change)
+}
+
+func (d *databases) addTo(db int, slot uint16, change op.KeyCount) {
+	if db >= len(d.byNumber) {
+		d.byNumber = append(d.byNumber, make([]*keyCounts, db+1-len(d.byNumber))...)
+	}
+	if d.byNumber[db] == nil {
+		d.byNumber[db] = new(keyCounts)
+	}
+	d.byNumber[db].add(slot, change)
+	d.all.add(slot, change)
+}
+
+// anyDatabase stands for the keys of all databases.
+const anyDatabase = -1
+
+// of returns nil for a database that has had no key.
+func (d *databases) of(db int) *keyCounts {
+	switch {
+	case db == anyDatabase:
+		return &d.all
+	case db < len(d.byNumber):
+		return d.byNumber[db]
+	}
+	return nil
+}
+
+// keyCounts counts keys by slot. nil has none.
+type keyCounts struct {
+	total          op.KeyCount
+	keys, expiring slotCounts
+}
+
+func (c *keyCounts) add(slot uint16, change op.KeyCount) {
+	c.total.Keys += change.Keys
+	c.total.Expiring += change.Expiring
+	c.keys.add(slot, change.Keys)
+	c.expiring.add(slot, change.Expiring)
+}
+
+func (c *keyCounts) inSlot(slot uint16) op.KeyCount {
+	if c == nil {
+		return op.KeyCount{}
+	}
+	return op.KeyCount{Keys: c.keys.of(slot), Expiring: c.expiring.of(slot)}
+}
+
+// outside adds up the slots that are not omitted. nil omits none.
+func (c *keyCounts) outside(omitted *slotSet) op.KeyCount {
+	switch {
+	case c == nil:
+		return op.KeyCount{}
+	case omitted == nil:
+		return c.total
+	}
+	return minus(c.total, op.KeyCount{Keys: c.keys.in(omitted), Expiring: c.expiring.in(omitted)})
+}
+
+func minus(a, b op.KeyCount) op.KeyCount {
+	return op.KeyCount{Keys: a.Keys - b.Keys, Expiring: a.Expiring - b.Expiring}
+}
+
+// countKeys counts the keys of a database, or of anyDatabase, outside some slots. It includes expired keys that were not removed yet, but no
+// flushed ones.
+func (rs *records) countKeys(db int, omitted *slotSet) op.KeyCount {
+	return minus(rs.databases.of(db).outside(omitted), rs.flushed.of(db).outside(omitted))
+}
+
+// countInSlot is countKeys for one slot.
+func (rs *records) countInSlot(db int, slot uint16) op.KeyCount {
+	return minus(rs.databases.of(db).inSlot(slot), rs.flushed.of(db).inSlot(slot))
+}
+
+func (rs *records) numKeys() int64 { return rs.countKeys(anyDatabase, nil).Keys }
+
+// shedSlots returns the slots whose keys count for another group, or nil. splitIsDone adds those of an open split.
+func (rs *records) shedSlots(splitIsDone bool) *slotSet {
+	if !rs.shedding() {
+		return nil
+	}
+	slots := rs.owned.goneForGood()
+	if splitIsDone {
+		for i := range slots {
+			slots[i] |= rs.owned.Leaving[i]
+		}
+	}
+	return &slots
+}
+
+// CountKeys counts the keys of the databases from first to last, as [FSM.Stats] does. withoutLeaving is as [Stats.WithoutLeaving].
+func (f *FSM) CountKeys(first, last int, withoutLeaving bool) op.KeyCounts {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	s := f.state
+	omitted := s.records.shedSlots(withoutLeaving)
+	counts := op.KeyCounts{}
+	for db := max(first, 0); db <= last && db < len(s.records.databases.byNumber); db++ {
+		if n := s.records.countKeys(db, omitted); n.Keys > 0 {
+			counts[db] = n
+		}
+	}
+	return counts
 }

@@ -53,17 +53,21 @@ func (rm *room) overQuota(partition int) bool {
 
 // overdue reports whether a lowered limit has left something to be evicted.
 func (rm *room) overdue() bool {
-	for i := range rm.records.partitions.list {
-		if rm.overQuota(i) {
-			return true
-		}
-	}
-	return rm.committedBytes() > rm.idleLimit() && rm.evictable() > 0
+	return rm.nextOverQuota(0) < len(rm.records.partitions.list) || rm.committedBytes() > rm.idleLimit() && rm.evictable() > 0
 }
 
-// evictOverdue evicts one such record.
-func (rm *room) evictOverdue() bool {
-	for i := range rm.records.partitions.list {
+// nextOverQuota returns the first such partition from one on, or the number of partitions.
+func (rm *room) nextOverQuota(partition int) int {
+	for partition < len(rm.records.partitions.list) && !rm.overQuota(partition) {
+		partition++
+	}
+	return partition
+}
+
+// evictOverdue evicts one record that a lowered limit has left. It advances first, before which no partition is over its quota.
+func (rm *room) evictOverdue(first *int) bool {
+	*first = rm.nextOverQuota(*first)
+	for i := *first; i < len(rm.records.partitions.list); i++ {
 		if rm.overQuota(i) && rm.evictFrom(i) {
 			return true
 		}
@@ -176,4 +180,9 @@ func (rm *room) mayBeSpared(r *lru.Ref, partition int) bool {
 	return r.Deadline == 0 && rm.records.partitions.list[partition].volatileFirst && int64(rm.records.cache.Expiring()) > rm.records.attached.expiring
 }
 
-func (rm *room) pinned(r *lru.Ref) bool { return r.Kind == uint8(op.TreeKind) && rm.txns.Locked(r.Key) }
+func (rm *room) pinned(r *lru.Ref) bool {
+	if rm.settings.Tenants && rm.records.flushed.has(r.Key, &r.Item) { // a use would bring it back
+		return false
+	}
+	return r.Kind == uint8(op.TreeKind) && rm.txns.Locked(r.Key)
+}

@@ -18,8 +18,6 @@ import (
 //
 // A flushed record must never get a new stamp, because that would bring it back. See docs/decisions/0101-flush.md.
 
-const allDatabases = 1<<database.Count - 1
-
 // flushes hides the records of flushed databases at once, and removes them step by step.
 type flushes struct {
 	*env
@@ -34,10 +32,11 @@ type flushes struct {
 
 // Flush applies the operation of this name.
 func (fl *flushes) Flush(o op.Flush) (complete bool) {
-	fl.logFlush(Flush{Databases: o.Databases})
+	fl.logFlush(Flush{Databases: o.Databases, HighDatabase: o.HighDatabase})
+	databases := database.Set{Low: o.Databases, High: o.HighDatabase}
 	first := fl.records.flushed == nil
-	locked, complete := fl.lockedAmong(o.Databases)
-	fl.markFlushed(o.Databases)
+	locked, complete := fl.lockedAmong(databases)
+	fl.markFlushed(databases)
 	for i := range locked {
 		fl.spare(&locked[i])
 	}
@@ -47,7 +46,7 @@ func (fl *flushes) Flush(o op.Flush) (complete bool) {
 	}
 	old := fl.records.ref(0, []byte(flushKey))
 	fl.records.change(stored, &old, lru.Item{Value: fl.records.flushed.encode(), Kind: uint8(op.TermKind), Protected: true})
-	if fl.records.partitions.hasQuota() {
+	if !fl.settings.Tenants && fl.records.partitions.hasQuota() {
 		fl.records.reclassify() // sweeps remove before they classify, so flushed records count for no quota
 	}
 	fl.records.feed.waits.changedAll()
@@ -55,13 +54,13 @@ func (fl *flushes) Flush(o op.Flush) (complete bool) {
 }
 
 // includesClass reports whether a flush of some databases concerns a class.
-func includesClass(databases uint16, class int) bool {
-	return databases == allDatabases || databases>>class&1 != 0
+func includesClass(databases database.Set, class int) bool {
+	return databases == database.All() || class != mediaClass && databases.Has(class)
 }
 
 // lockedAmong returns the records that transactions have locked, of those that a flush would hide. Their values are not valid. none is false
 // also if a locked key has no record, since it may get one.
-func (fl *flushes) lockedAmong(databases uint16) (locked []lru.Ref, none bool) {
+func (fl *flushes) lockedAmong(databases database.Set) (locked []lru.Ref, none bool) {
 	none = true
 	for _, name := range fl.txns.LockedKeys() {
 		key := []byte(name)
@@ -78,24 +77,21 @@ func (fl *flushes) lockedAmong(databases uint16) (locked []lru.Ref, none bool) {
 	return locked, none
 }
 
-func (fl *flushes) markFlushed(databases uint16) {
+func (fl *flushes) markFlushed(databases database.Set) {
 	if fl.records.flushed == nil {
 		fl.records.flushed = new(flushedRecords)
 	}
-	f, stored := fl.records.flushed, fl.records.storedKeys()
 	fl.slot = 0
 	fl.rank = 0
 	fl.queue = nil
-	f.Index = fl.records.feed.next.Index
-	for db := range database.Count {
-		if includesClass(databases, db) {
-			f.mark(db, fl.records.cache.Stamp(), fl.records.scanCounts.databases[db])
-			f.databases[db] = stored[db]
-			f.expiring[db] = slices.Clone(fl.records.scanCounts.expiring[db])
+	fl.records.flushed.Index = fl.records.feed.next.Index
+	for class := range flushClasses {
+		if includesClass(databases, class) {
+			fl.records.flushClass(class)
 		}
 	}
-	if includesClass(databases, mediaClass) {
-		f.mark(mediaClass, fl.records.cache.Stamp(), fl.records.scanCounts.media)
+	if fl.settings.Tenants {
+		fl.records.partitions.flush(databases, fl.records.cache.Stamp())
 	}
 }
 
@@ -134,7 +130,7 @@ func (fl *flushes) removeFlushed() (steps int) {
 		fl.records.flushed = nil
 		return 1
 	}
-	steps = 1 + fl.stepsToSearch(r.Slot)/int(fl.records.flushed.bySlot[r.Slot])
+	steps = 1 + fl.stepsToSearch(r.Slot)/fl.records.flushed.inSlot(r.Slot)
 	fl.records.change(flushed, &r, lru.Item{})
 	return steps
 }
@@ -143,7 +139,7 @@ func (fl *flushes) removeFlushed() (steps int) {
 func (fl *flushes) next() (r lru.Ref, ok bool) {
 	for fl.slot < op.Slots {
 		switch {
-		case fl.records.flushed.bySlot[fl.slot] == 0:
+		case fl.records.flushed.inSlot(fl.slot) == 0:
 			fl.slot++
 			fl.rank, fl.queue = 0, nil
 		case len(fl.queue) == 0:
@@ -168,7 +164,7 @@ func (fl *flushes) fillQueue() {
 		}
 	})
 	if fl.rank == 0 && len(fl.queue) == 0 {
-		panic(fmt.Sprintf("raftfsm: slot %d lacks %d flushed records that were counted", fl.slot, fl.records.flushed.bySlot[fl.slot]))
+		panic(fmt.Sprintf("raftfsm: slot %d lacks %d flushed records that were counted", fl.slot, fl.records.flushed.inSlot(fl.slot)))
 	}
 	slices.SortFunc(fl.queue, func(a, b rankedKey) int { return cmp.Or(cmp.Compare(a.rank, b.rank), bytes.Compare(a.key, b.key)) })
 }
@@ -182,17 +178,14 @@ const (
 
 // stepsToSearch estimates how long it takes to pass over all records of a slot.
 func (fl *flushes) stepsToSearch(slot uint16) int {
-	records := int(fl.records.slotBytes[slot] / bytesPerPage)
-	for _, keys := range &fl.records.scanCounts.databases {
-		records += int(keys.of(slot))
-	}
-	return records / searchedTogether
+	records := fl.records.slotBytes[slot]/bytesPerPage + fl.records.databases.all.keys.of(slot)
+	return int(records) / searchedTogether
 }
 
 func (fl *flushes) stepsToRemoveFlushed() (steps int) {
-	for slot, n := range &fl.records.flushed.bySlot {
-		if n > 0 {
-			steps += int(n) + fl.stepsToSearch(uint16(slot))
+	for slot := range uint16(op.Slots) {
+		if n := fl.records.flushed.inSlot(slot); n > 0 {
+			steps += n + fl.stepsToSearch(slot)
 		}
 	}
 	return steps
@@ -208,12 +201,23 @@ func (fl *flushes) load() (err error) {
 	if err != nil {
 		return err
 	}
+	fl.eachFlushed(func(r lru.Ref) { fl.records.flushed.add(&r, 1) })
+	if fl.settings.Tenants && len(fl.records.partitions.list) > 1 { // the records were counted for their rules before the mark was known
+		p := &fl.records.partitions
+		unclassified := fl.records.cache.Unclassified()
+		fl.eachFlushed(func(r lru.Ref) { p.add(r.Slot, r.Key, &r.Item, unclassified, -1) })
+		p.setFlushed(&fl.records.flushed.flushMark)
+		fl.eachFlushed(func(r lru.Ref) { p.add(r.Slot, r.Key, &r.Item, unclassified, 1) })
+	}
+	return nil
+}
+
+func (fl *flushes) eachFlushed(visit func(lru.Ref)) {
 	for slot := range fl.records.cache.Slots() {
 		fl.records.cache.Walk(slot, 0, math.MaxInt64, func(r lru.Ref) {
 			if fl.records.flushed.has(r.Key, &r.Item) {
-				fl.records.flushed.add(&r, 1)
+				visit(r)
 			}
 		})
 	}
-	return nil
 }

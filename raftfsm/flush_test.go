@@ -6,9 +6,12 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
+
+const allDatabases = 1<<database.LowCount - 1
 
 func flushOf(databases uint16, limit int) op.Flush {
 	return op.Flush{Slots: []uint16{op.Slots - 1}, Databases: databases, Limit: limit}
@@ -115,7 +118,7 @@ func TestSweepOfASmallDatabaseIsShort(t *testing.T) {
 	if got := do(t, f, 1, op.Sweep{Limit: 100})[0].Number; got != 100 {
 		t.Errorf("the sweep reports %d steps, want 100, so that the next one follows", got)
 	}
-	if got := f.state.records.flushed.databases[1].Keys; got != slots-2 {
+	if got := f.state.records.flushed.of(1).total.Keys; got != slots-2 {
 		t.Errorf("%d flushed keys are left, want %d", got, slots-2)
 	}
 }

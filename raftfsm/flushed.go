@@ -36,8 +36,27 @@ type flushMark struct {
 // flushKey is of TermKind, so both groups keep the record after a split. It is in slot 0, which comes first in a snapshot.
 const flushKey = "\x00ringraft\x00\x00\x00mflush"
 
+// An encoded mark is a markHead, and a highStamp for each high database that was flushed after the last flush of all. Only a flush of all
+// includes the media types, so the other high databases have their stamp.
+type markHead struct {
+	Index uint64
+	Low   [database.LowCount]uint64
+	Media uint64
+}
+
+type highStamp struct {
+	Database uint16
+	Stamp    uint64
+}
+
 func (m *flushMark) encode() []byte {
-	b, _ := binary.Append(nil, binary.BigEndian, m) // never fails
+	head := markHead{Index: m.Index, Low: [database.LowCount]uint64(m.Stamps[:]), Media: m.Stamps[mediaClass]}
+	b, _ := binary.Append(nil, binary.BigEndian, head) // never fails
+	for db := database.LowCount; db < database.Count; db++ {
+		if m.Stamps[db] != head.Media {
+			b, _ = binary.Append(b, binary.BigEndian, highStamp{uint16(db), m.Stamps[db]})
+		}
+	}
 	return b
 }
 
@@ -45,10 +64,8 @@ func (m *flushMark) encode() []byte {
 type flushedRecords struct {
 	flushMark
 
-	bySlot    [op.Slots]int32
-	byClass   [flushClasses]slotCounts
-	expiring  [database.Count]slotCounts
-	databases op.DatabaseCounts
+	databases databases
+	media     slotCounts
 }
 
 type rankedKey struct {
@@ -58,10 +75,24 @@ type rankedKey struct {
 
 // decodeFlushed returns the records of an encoded mark, without counts.
 func decodeFlushed(mark []byte) (*flushedRecords, error) {
+	var head markHead
+	n, err := binary.Decode(mark, binary.BigEndian, &head)
+	if err != nil {
+		return nil, fmt.Errorf("the mark of a flush has %d bytes, want %d", len(mark), binary.Size(head))
+	}
 	f := new(flushedRecords)
-	n, err := binary.Decode(mark, binary.BigEndian, &f.flushMark)
-	if err != nil || n != len(mark) {
-		return nil, fmt.Errorf("the mark of a flush has %d bytes, want %d", len(mark), binary.Size(f.flushMark))
+	f.Index = head.Index
+	for class := range f.Stamps {
+		f.Stamps[class] = head.Media
+	}
+	copy(f.Stamps[:], head.Low[:])
+	for encoded := range slices.Chunk(mark[n:], binary.Size(highStamp{})) {
+		var high highStamp
+		_, err := binary.Decode(encoded, binary.BigEndian, &high)
+		if err != nil || high.Database < database.LowCount || high.Database >= database.Count {
+			return nil, fmt.Errorf("the mark of a flush has %x in the place of a database and its stamp", encoded)
+		}
+		f.Stamps[high.Database] = high.Stamp
 	}
 	return f, nil
 }
@@ -76,34 +107,39 @@ func (f *flushedRecords) marks(key []byte, it *lru.Item) bool {
 
 // add counts a flushed record. The sign is 1 for a new one and -1 for a removed one.
 func (f *flushedRecords) add(r *lru.Ref, sign int64) {
-	class, _ := classOf(r.Key, r.Kind)
-	f.bySlot[r.Slot] += int32(sign)
-	f.byClass[class].add(r.Slot, sign)
-	if class == mediaClass {
-		return
-	}
-	f.databases[class].Keys += sign
-	if r.Deadline != 0 {
-		f.databases[class].Expiring += sign
-		f.expiring[class].add(r.Slot, sign)
+	if r.Kind == uint8(op.MediaKind) {
+		f.media.add(r.Slot, sign)
+	} else {
+		f.databases.add(r.Slot, r.Key, &r.Item, sign)
 	}
 }
 
-// mark flushes all records of a class. They have stamps up to stamp, and bySlot counts them.
-func (f *flushedRecords) mark(class int, stamp uint64, bySlot slotCounts) {
-	for slot, n := range bySlot {
-		f.bySlot[slot] += n - f.byClass[class].of(uint16(slot))
-	}
-	f.Stamps[class] = stamp
-	f.byClass[class] = slices.Clone(bySlot)
-}
-
-// inSlot returns how many records of a class are flushed in a slot.
-func (f *flushedRecords) inSlot(class int, slot uint16) int32 {
+// of returns the flushed keys of a database, or of anyDatabase.
+func (f *flushedRecords) of(db int) *keyCounts {
 	if f == nil {
-		return 0
+		return nil
 	}
-	return f.byClass[class].of(slot)
+	return f.databases.of(db)
+}
+
+// inSlot returns how many records are flushed in a slot.
+func (f *flushedRecords) inSlot(slot uint16) int {
+	return int(f.databases.all.keys.of(slot) + f.media.of(slot))
+}
+
+// flushClass makes all present records of a class flushed.
+func (rs *records) flushClass(class int) {
+	f := rs.flushed
+	f.Stamps[class] = rs.cache.Stamp()
+	if class == mediaClass {
+		for slot := range rs.fronts.media.used {
+			f.media.add(slot, rs.fronts.media.of(slot)-f.media.of(slot))
+		}
+	} else if stored := rs.databases.of(class); stored != nil {
+		for slot := range stored.keys.used {
+			f.databases.addTo(class, slot, rs.countInSlot(class, slot))
+		}
+	}
 }
 
 // index returns that of the entry with the last flush, or 0.

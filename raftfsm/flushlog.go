@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -14,10 +15,12 @@ const maxFlushes = 256
 // Flush describes an op.Flush or an op.NoteFlush in a group's log.
 type Flush struct {
 	Index     uint64
-	Databases uint16 // bit n stands for database n
+	Databases uint16 // as in op.Flush
 	KeyByKey  bool   // it is an op.NoteFlush, so some keys may stay
-	// Keys has how many keys each of the databases had. It is nil if that is not known.
-	Keys []int64
+	// Keys has how many keys each of the databases had, from database 0 or from HighDatabase on. It is nil if that is not known, and
+	// for a flush of all databases that meets keys in high ones.
+	Keys         []int64
+	HighDatabase int // as in op.Flush
 }
 
 // flushLog has all flushes behind the index forgotten, in their order.
@@ -28,7 +31,7 @@ type flushLog struct {
 
 // NoteFlush applies the operation of this name.
 func (s *state) NoteFlush(o op.NoteFlush) {
-	s.flushes.logFlush(Flush{Databases: o.Databases, KeyByKey: true})
+	s.flushes.logFlush(Flush{Databases: o.Databases, HighDatabase: o.HighDatabase, KeyByKey: true})
 }
 
 func (fl *flushes) logFlush(flush Flush) {
@@ -36,19 +39,29 @@ func (fl *flushes) logFlush(flush Flush) {
 		return
 	}
 	flush.Index = fl.records.feed.next.Index
-	_, counts := fl.records.countKeys()
-	flush.Keys = make([]int64, len(counts))
-	for db := range counts {
-		if includesClass(flush.Databases, db) {
-			flush.Keys[db] = counts[db].Keys
-		}
-	}
+	flush.Keys = fl.countKeys(database.Set{Low: flush.Databases, High: flush.HighDatabase})
 	log := &fl.records.feed.flushLog
 	if len(log.flushes) == maxFlushes {
 		log.forgotten = log.flushes[0].Index
 		log.flushes = log.flushes[1:]
 	}
 	log.flushes = append(log.flushes, flush)
+}
+
+// countKeys returns [Flush.Keys].
+func (fl *flushes) countKeys(databases database.Set) []int64 {
+	keys := make([]int64, database.LowCount)
+	var sum int64
+	for i := range keys {
+		if db := databases.High + i; databases.Has(db) {
+			keys[i] = fl.records.countKeys(db, nil).Keys
+			sum += keys[i]
+		}
+	}
+	if databases == database.All() && sum < fl.records.numKeys() {
+		return nil
+	}
+	return keys
 }
 
 // Flushes returns all that were applied behind an index. That index is at least after. Nobody may change their Keys.

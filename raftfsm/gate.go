@@ -97,7 +97,7 @@ func (rs *records) change(why cause, old *lru.Ref, next lru.Item) (version uint6
 // onlyResized reports whether a stored record counts as the one before it, apart from its size.
 func (rs *records) onlyResized(old *lru.Ref, next *lru.Item) bool {
 	alike := old.Kind == next.Kind && old.Protected == next.Protected && (old.Deadline == 0) == (next.Deadline == 0)
-	if old.Stamp == 0 || !alike {
+	if old.Stamp == 0 || !alike || rs.flushed.has(old.Key, &old.Item) {
 		return false
 	}
 	switch op.RecordKind(old.Kind) {
@@ -133,8 +133,11 @@ func (rs *records) count(slot uint16, key []byte, it *lru.Item, unclassified lru
 		rs.slotBytes[slot] += sign * lru.Cost(len(key), len(it.Value))
 	}
 	rs.attached.add(key, it, sign)
-	rs.databases.add(key, it, sign)
-	rs.scanCounts.add(slot, key, it, sign)
+	if it.Kind <= lru.OwnKinds {
+		rs.databases.add(slot, key, it, sign)
+	} else {
+		rs.fronts.add(slot, op.RecordKind(it.Kind), sign)
+	}
 	return rs.partitions.add(slot, key, it, unclassified, sign)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
@@ -117,7 +118,7 @@ func dump(f *FSM) string {
 		}
 	}
 	fmt.Fprintf(&b, "attached records %+v\n", s.records.attached)
-	fmt.Fprintf(&b, "databases %v\n", s.records.databases)
+	fmt.Fprintf(&b, "databases %v\n", f.CountKeys(0, database.Count-1, false))
 	fmt.Fprintf(&b, "sessions %d of %d, %d bytes\n", s.sessions.Len(), s.sessions.Opened(), s.sessions.Bytes())
 	for _, x := range s.sessions.Copies() {
 		fmt.Fprintf(&b, "  %d of %d, digest %x: %x\n", x.ID(), x.Owner(), x.Digest(), x.AppendTo(nil))

@@ -16,8 +16,9 @@ func (m *model) Routine() bool { return m.compact }
 func (m *model) Compact() bool { return m.compact }
 
 func (m *model) Flush(o op.Flush) bool {
+	databases := database.Set{Low: o.Databases, High: o.HighDatabase}
 	for key, it := range m.records {
-		if db, _ := database.Split([]byte(key)); o.Databases>>db&1 == 0 {
+		if db, _ := database.Split([]byte(key)); !databases.Has(db) {
 			continue
 		}
 		delete(m.records, key)
@@ -41,7 +42,7 @@ func (m *model) values() map[string]string {
 
 func (m *model) checkCounts(t *rapid.T, f *FSM) {
 	m.forgetEnded(f)
-	var want op.DatabaseCounts
+	var want [database.Count]op.KeyCount
 	for key, it := range m.records {
 		db, _ := database.Split([]byte(key))
 		want[db].Keys++
@@ -49,8 +50,14 @@ func (m *model) checkCounts(t *rapid.T, f *FSM) {
 			want[db].Expiring++
 		}
 	}
-	if got := f.Stats(); got.Databases != want || got.Keys != int64(len(m.records)) {
-		t.Fatalf("%d keys: %v, want %v", got.Keys, got.Databases, want)
+	counts := f.CountKeys(0, database.Count-1, false)
+	for db := range want {
+		if counts[db] != want[db] {
+			t.Fatalf("database %d has %v, want %v", db, counts[db], want[db])
+		}
+	}
+	if got := f.Stats(); got.Databases != op.DatabaseCounts(want[:]) || got.Keys != int64(len(m.records)) {
+		t.Fatalf("%d keys: %v, want %v", got.Keys, got.Databases, want[:database.LowCount])
 	}
 }
 
@@ -63,7 +70,7 @@ func (m *model) checkScan(t *rapid.T, f *FSM) {
 // TestFlushedKeysAreAbsent: the model deletes them at once. The state machine keeps them for a while, and nobody can tell.
 func TestFlushedKeysAreAbsent(t *testing.T) {
 	t.Parallel()
-	otherKey := rapid.SampledFrom([]string{"@db1:a", "@db1:{s}a", "@db1:{s}b", "@db15:a"})
+	otherKey := rapid.SampledFrom([]string{"@db1:a", "@db1:{s}a", "@db1:{s}b", "@db15:a", "@db16:a", keyIn(16, "a"), keyIn(16, "{s}a"), keyIn(1023, "{s}a")})
 	rapid.Check(t, func(t *rapid.T) {
 		settings := op.GroupSettings{MaxBytes: 1 << 30, Routine: true, Compact: true}
 		p := replicaPair{New(Config{Settings: settings}), New(Config{Settings: settings})}
@@ -92,8 +99,11 @@ func TestFlushedKeysAreAbsent(t *testing.T) {
 			"scan":       func(t *rapid.T) { m.checkScan(t, p.other) },
 			"sweep":      func(t *rapid.T) { p.apply(t, entryOf(0, nil, op.Sweep{Limit: rapid.IntRange(1, 4).Draw(t, "limit")})) },
 			"flush": func(t *rapid.T) {
-				databases := rapid.SampledFrom([]uint16{1, 2, 1<<15 | 1, allDatabases}).Draw(t, "databases")
+				databases := rapid.SampledFrom([]uint16{0, 0, 1, 2, 1<<15 | 1, allDatabases}).Draw(t, "databases")
 				o := flushOf(databases, rapid.SampledFrom([]int{0, 0, 100}).Draw(t, "limit"))
+				if databases == 0 {
+					o.HighDatabase = rapid.SampledFrom([]int{16, 1023}).Draw(t, "high database")
+				}
 				m.flushesAtOnce = o.Limit > 0 && p.main.state.records.flushed == nil
 				apply(t, entry{commands: plain([]op.Write{o})})
 			},
@@ -119,6 +129,8 @@ func TestFlushedKeysAreAbsent(t *testing.T) {
 		}
 	})
 }
+
+func keyIn(db int, name string) string { return string(database.Key(db, []byte(name))) }
 
 // scanned returns the sorted keys of clients.
 func scanned(f *FSM) (keys []string) {

@@ -44,6 +44,8 @@ func anyRules(t *rapid.T, limit int64, slots int, prefixes ...string) op.GroupSe
 	}
 	settings.SafeEviction = settings.Routine && rapid.IntRange(0, 3).Draw(t, "level") < 3
 	settings.Compact = settings.SafeEviction
+	settings.LongRecords = settings.SafeEviction && rapid.IntRange(0, 3).Draw(t, "tenants") < 3
+	settings.Tenants = settings.LongRecords
 	return settings
 }
 
@@ -283,7 +285,8 @@ func (m *rulesModel) checkKeys(t *rapid.T) {
 		t.Fatalf("%d keys, want %d", got, len(m.keys))
 	}
 	for i, got := range m.other.Rules().Rules {
-		if keys, used, _ := m.usage(i); !s.records.classifying() && s.records.flushed == nil && (got.Keys != keys || got.Bytes != used) {
+		countsFlushed := s.records.flushed != nil && (i == 0 || !m.settings.Tenants)
+		if keys, used, _ := m.usage(i); !s.records.classifying() && !countsFlushed && (got.Keys != keys || got.Bytes != used) {
 			t.Fatalf("got %+v, want %d keys of %d bytes", got, keys, used)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -29,14 +30,18 @@ type partitions struct {
 	acceptedLocks int64 // bytes of the locks of Redis clients under policies that accept any lock
 	pages         map[collectionID]pageSum
 	generation    uint32 // from 1; it rises when all records become unclassified
+	revision      uint64 // it rises with each change of the settings
 }
 
 type partition struct {
 	prefix        string
+	database      int // of the prefix
 	policy        rule.Policy
 	quota         int64 // this group's share; 0 is none
 	inherits      bool  // the cluster's policy
 	volatileFirst bool  // see [room.volatileVictim]
+	// Records with stamps up to lastFlushed do not count for size. It is 0 in partition 0, and without the switch Tenants.
+	lastFlushed uint64
 	size
 	*traffic
 }
@@ -56,6 +61,7 @@ type collectionID struct{ slot, id uint64 }
 // pageSum is the bytes of a collection's pages. They count for a partition only if the generation is the current one.
 type pageSum struct {
 	bytes      int64
+	stamp      uint64 // that the root had when it was counted. It tells whether the collection is flushed
 	generation uint32
 	partition  uint16
 	evictable  bool
@@ -71,7 +77,9 @@ func (p *partitions) configure(settings op.GroupSettings) (again bool) {
 	for i, r := range rules {
 		p.list = append(p.list, partition{prefix: r.Prefix, policy: r.Policy(cluster), quota: quotas[i], inherits: r.Evict == "", traffic: new(traffic)})
 	}
+	p.revision++
 	for i := range p.list {
+		p.list[i].database, _ = database.Split([]byte(p.list[i].prefix))
 		p.list[i].volatileFirst = settings.SafeEviction && p.list[i].policy.WithLFU(false) == rule.StringsLRU
 	}
 	p.anyVolatileFirst = slices.ContainsFunc(p.list, func(x partition) bool { return x.volatileFirst })
@@ -97,6 +105,23 @@ func (p *partitions) forgetRecords() {
 	p.acceptedLocks = 0
 	for i := range p.list {
 		p.list[i].size = size{}
+	}
+}
+
+// flush empties the rules of some databases, whose records have stamps up to the given one. The other rules keep their counts.
+func (p *partitions) flush(databases database.Set, stamp uint64) {
+	for i := 1; i < len(p.list); i++ {
+		if databases.Has(p.list[i].database) {
+			p.list[i].size = size{}
+			p.list[i].lastFlushed = stamp
+		}
+	}
+}
+
+// setFlushed takes the stamps of earlier flushes. Their records must not be in the size of any rule.
+func (p *partitions) setFlushed(mark *flushMark) {
+	for i := 1; i < len(p.list); i++ {
+		p.list[i].lastFlushed = mark.Stamps[p.list[i].database]
 	}
 }
 
@@ -128,6 +153,8 @@ func (p *partitions) policyOf(key []byte) rule.Policy { return p.list[p.of(key)]
 func (p *partitions) SeparatesVolatile(partition int) bool { return p.list[partition].volatileFirst }
 
 func (p *partitions) Partitions() int { return len(p.list) }
+
+func (p *partitions) Revision() uint64 { return p.revision }
 
 func (p *partitions) Classify(key []byte, kind uint8, protected, expires bool) (partition int, evictable bool) {
 	if !p.ruled {
@@ -168,14 +195,17 @@ func (p *partitions) add(slot uint16, key []byte, it *lru.Item, unclassified lru
 		if counts && sign > 0 {
 			sum.generation, sum.partition, sum.evictable = p.generation, uint16(partition), evictable
 			sum.expires = it.Deadline != 0
+			sum.stamp = it.Stamp
 		}
 		p.setPages(id, sum)
 		grown += sign * sum.bytes
 	}
 	switch {
 	case counts && it.Kind <= lru.OwnKinds:
-		p.list[partition].keys += sign
-		p.grow(partition, evictable, it.Deadline != 0, grown)
+		if it.Stamp > p.list[partition].lastFlushed {
+			p.list[partition].keys += sign
+		}
+		p.grow(partition, it.Stamp, evictable, it.Deadline != 0, grown)
 		if isClientLock(it) && acceptsAnyLock(p.list[partition].policy) {
 			p.acceptedLocks += grown
 		}
@@ -192,7 +222,7 @@ func (p *partitions) resize(r *lru.Ref, grown int64) (partition int) {
 		return p.addPage(collectionID{uint64(r.Slot), op.PageOwner(r.Key)}, grown)
 	}
 	partition, evictable := p.Classify(r.Key, r.Kind, r.Protected, r.Deadline != 0)
-	p.grow(partition, evictable, r.Deadline != 0, grown)
+	p.grow(partition, r.Stamp, evictable, r.Deadline != 0, grown)
 	return partition
 }
 
@@ -203,7 +233,7 @@ func (p *partitions) addPage(id collectionID, grown int64) (partition int) {
 	if sum.generation != p.generation {
 		return 0
 	}
-	p.grow(int(sum.partition), sum.evictable, sum.expires, grown)
+	p.grow(int(sum.partition), sum.stamp, sum.evictable, sum.expires, grown)
 	return int(sum.partition)
 }
 
@@ -215,16 +245,22 @@ func (p *partitions) setPages(id collectionID, sum pageSum) {
 	}
 }
 
-func (p *partitions) grow(partition int, evictable, expires bool, by int64) {
-	p.list[partition].bytes += by
+// grow counts bytes of a key with a stamp.
+func (p *partitions) grow(partition int, stamp uint64, evictable, expires bool, by int64) {
+	x := &p.list[partition]
+	forRule := by
+	if stamp <= x.lastFlushed {
+		forRule = 0
+	}
+	x.bytes += forRule
 	if evictable {
 		p.evictable += by
 	} else {
-		p.list[partition].kept += by
+		x.kept += forRule
 	}
 	if evictable && expires {
 		p.volatile += by
-		p.list[partition].volatile += by
+		x.volatile += forRule
 	}
 }
 

@@ -43,7 +43,8 @@ func (rm *room) Sweep(limit int) int {
 	n := rm.removeForeign(limit)
 	n += rm.sweepFlushed(limit - n)
 	rm.command.evicts = !rm.settings.Routine || rm.committedBytes() > rm.idleLimit()
-	for n < limit && (rm.removeEnded() || rm.records.classifySome() || rm.evictOverdue()) {
+	partition := 0
+	for n < limit && (rm.removeEnded() || rm.records.classifySome() || rm.evictOverdue(&partition)) {
 		n++
 	}
 	return n

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
@@ -16,10 +17,15 @@ import (
 
 // setSettings does not evict. Sweeps assign the existing records to changed rules.
 func (rs *records) setSettings(settings op.GroupSettings) {
+	switched := settings.Tenants != rs.settings.Tenants
 	rs.settings, rs.rulesHash, rs.grown = settings, hashRules(settings.Rules), reuse.Empty(rs.grown)
 	hadQuota := rs.partitions.hasQuota()
 	changed := rs.partitions.configure(settings)
-	if changed || rs.flushed != nil && rs.partitions.hasQuota() && !hadQuota { // flushed records must count for no quota
+	if rs.flushed != nil && settings.Tenants {
+		rs.partitions.setFlushed(&rs.flushed.flushMark)
+	}
+	firstQuota := !settings.Tenants && rs.partitions.hasQuota() && !hadQuota
+	if changed || rs.flushed != nil && (switched || firstQuota) { // flushed records must count for no quota
 		rs.reclassify()
 	}
 }
@@ -66,9 +72,13 @@ func (s *state) QuotaLeft(key []byte) (quota int, left int64) {
 
 func (s *state) OverQuota(quota int, grow int64) *op.Error {
 	p := &s.records.partitions.list[quota]
+	name := database.Quote(p.prefix)
+	if p.database < database.LowCount {
+		name = "the prefix " + name
+	}
 	return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
-		"the prefix %q is at its quota: %d more bytes do not fit beside the %d that %s keeps, and this group's share is %d; delete keys, or raise it with ringraft rule set",
-		p.prefix, grow, p.kept, p.policy, p.quota)}
+		"%s is at its quota: %d more bytes do not fit beside the %d that %s keeps, and this group's share is %d; delete keys, or raise it with ringraft rule set",
+		name, grow, p.kept, p.policy, p.quota)}
 }
 
 func (s *state) SizeOf(key []byte) int64 {

@@ -24,30 +24,42 @@ type Stats struct {
 	MemoryUsed     int64  // bytes of memory that records use, see lru.Footprint
 	MemoryHeld     int64  // bytes of memory that are reserved for records
 	Settings       op.GroupSettings
-	Databases      op.DatabaseCounts // Keys and Expiring, by the database of Redis clients
+	Databases      op.DatabaseCounts // the parts of Keys and Expiring in the first 16 databases, see [FSM.CountKeys]
 
 	EvictedPersistent uint64 // see op.ReplicaStatus
 	Migrating         bool   // the same
 	LargestSlot       int64  // see op.ReplicaStatus
 	Shedding          bool   // see [FSM.Shedding]
+	Applying          bool   // see op.RuleReport
 
-	leaving op.DatabaseCounts // the part of Databases in the slots of an open split
+	staying keyStats // outside the slots of an open split; zero unless Shedding
+}
+
+type keyStats struct {
+	total op.KeyCount
+	low   op.DatabaseCounts
+}
+
+func (rs *records) keyStats(omitted *slotSet) keyStats {
+	stats := keyStats{total: rs.countKeys(anyDatabase, omitted)}
+	for db := range stats.low {
+		stats.low[db] = rs.countKeys(db, omitted)
+	}
+	return stats
 }
 
 // WithoutLeaving returns the counts for the case that an open split is done, see [Lineage].
 func (s Stats) WithoutLeaving() Stats {
-	s.subtract(s.leaving)
-	s.leaving = op.DatabaseCounts{}
+	if s.Shedding {
+		s.setKeys(s.staying)
+	}
 	return s
 }
 
-func (s *Stats) subtract(counts op.DatabaseCounts) {
-	for db, n := range counts {
-		s.Keys -= n.Keys
-		s.Expiring -= n.Expiring
-		s.Databases[db].Keys -= n.Keys
-		s.Databases[db].Expiring -= n.Expiring
-	}
+func (s *Stats) setKeys(keys keyStats) {
+	s.Keys = keys.total.Keys
+	s.Expiring = keys.total.Expiring
+	s.Databases = keys.low
 }
 
 // Stats returns the current sizes and counts.
@@ -55,11 +67,7 @@ func (f *FSM) Stats() Stats {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s, footprint := f.state, f.state.records.cache.Footprint()
-	total, databases := s.records.countKeys()
 	stats := Stats{
-		Keys:           total.Keys,
-		Expiring:       total.Expiring,
-		Databases:      databases,
 		Sessions:       int64(s.sessions.Len()),
 		Locks:          int64(s.txns.NumLocked()),
 		NamedLocks:     s.records.attached.locks,
@@ -77,10 +85,11 @@ func (f *FSM) Stats() Stats {
 		LargestSlot:       slices.Max(s.records.slotBytes[:]),
 		Shedding:          s.records.shedding(),
 		Migrating:         s.records.migrating(),
+		Applying:          s.records.classifying(),
 	}
+	stats.setKeys(s.records.keyStats(s.records.shedSlots(false)))
 	if stats.Shedding {
-		stats.subtract(s.records.countKeysIn(s.records.owned.goneForGood()))
-		stats.leaving = s.records.countKeysIn(s.records.owned.Leaving)
+		stats.staying = s.records.keyStats(s.records.shedSlots(true))
 	}
 	return stats
 }

@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
 // The limits of rules.
 const (
-	MaxRules  = 256
+	MaxRules  = 256     // beside one for each whole database
 	MaxPrefix = 256     // bytes
 	MinQuota  = 1 << 20 // bytes
 	MaxQuota  = 1 << 50
@@ -21,6 +23,7 @@ const (
 // Rule applies to the keys that start with Prefix.
 type Rule struct {
 	// Prefix starts with @db1: to @db15: for these databases of Redis clients. The empty prefix is all of database 0.
+	// docs/reference/redis-commands.md has the prefixes of higher databases.
 	Prefix string `codec:"prefix"`
 	// Evict is a name that [ParsePolicy] takes. "" is the cluster's maxmemory-policy.
 	Evict string `codec:"evict,omitempty"`
@@ -59,10 +62,14 @@ func (r Rule) Check() error {
 
 // CheckAll returns why a list of rules is not valid, or nil. Their prefixes must ascend.
 func CheckAll(rules []Rule) error {
-	if len(rules) > MaxRules {
-		return fmt.Errorf("a cluster can have %d rules; remove one first", MaxRules)
-	}
+	prefixes := 0
 	for i, r := range rules {
+		if !r.coversDatabase() {
+			prefixes++
+		}
+		if prefixes > MaxRules {
+			return fmt.Errorf("a cluster can have %d rules beside those for whole databases; remove one first", MaxRules)
+		}
 		if i > 0 && rules[i-1].Prefix >= r.Prefix {
 			return errors.New("the prefixes do not ascend")
 		}
@@ -71,6 +78,11 @@ func CheckAll(rules []Rule) error {
 		}
 	}
 	return nil
+}
+
+func (r Rule) coversDatabase() bool {
+	_, name := database.Split([]byte(r.Prefix))
+	return len(name) == 0 && r.Prefix != database.EmptyKey
 }
 
 // ComparePrefix orders rules by their prefixes, for a binary search.

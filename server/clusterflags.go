@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"strconv"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
@@ -12,7 +13,8 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// RequirePass, MaxMemory and MaxMemoryPolicy are flags of a node, but concern the whole cluster, where an operator may have changed them since. So:
+// RequirePass, Databases, MaxMemory and MaxMemoryPolicy are flags of a node, but concern the whole cluster, where an operator may have
+// changed them since. So:
 //
 //   - A new cluster has them in its first map.
 //   - A node applies a flag that differs from its last start.
@@ -33,13 +35,14 @@ type clusterFlags struct {
 	Password  *access.Secret `json:"requirepass,omitempty"`
 	MaxMemory int64          `json:"maxmemory,omitempty"`
 	Policy    string         `json:"maxmemory_policy,omitempty"`
+	Databases int            `json:"databases,omitempty"`
 }
 
 // flagSet names some of the flags.
-type flagSet struct{ password, maxMemory, policy bool }
+type flagSet struct{ password, maxMemory, policy, databases bool }
 
 func (c *Config) clusterFlags() clusterFlags {
-	flags := clusterFlags{MaxMemory: c.MaxMemory, Policy: c.MaxMemoryPolicy}
+	flags := clusterFlags{MaxMemory: c.MaxMemory, Policy: c.MaxMemoryPolicy, Databases: c.Databases}
 	if c.RequirePass != "" {
 		flags.Password = new(access.KeepSecret(c.RequirePass))
 	}
@@ -49,6 +52,7 @@ func (c *Config) clusterFlags() clusterFlags {
 // changedSince returns the flags that differ from those of an earlier start.
 func (c *Config) changedSince(last clusterFlags) flagSet {
 	changed := flagSet{password: c.RequirePass != "", maxMemory: c.MaxMemory != last.MaxMemory, policy: c.MaxMemoryPolicy != last.Policy}
+	changed.databases = c.Databases != last.Databases
 	if last.Password != nil {
 		changed.password = !c.logsInAs(access.Account{Secrets: []access.Secret{*last.Password}})
 	}
@@ -63,6 +67,7 @@ func (c *Config) differingFrom(m placement.Map) flagSet {
 		password:  c.RequirePass != "" && !c.logsInAs(access.Find(m.Users, defaultUser)),
 		maxMemory: c.MaxMemory != 0 && otherMemory,
 		policy:    c.MaxMemoryPolicy != "" && (c.MaxMemoryPolicy != m.Settings.Policy().String() || unchosen),
+		databases: c.Databases != 0 && c.Databases != m.Settings.NumDatabases(),
 	}
 }
 
@@ -101,7 +106,7 @@ func (n *Node) applyFlags(isNew bool) error {
 	} else {
 		n.rememberFlags()
 	}
-	if n.cfg.RequirePass != "" || n.cfg.MaxMemory != 0 || n.cfg.MaxMemoryPolicy != "" {
+	if n.cfg.RequirePass != "" || n.cfg.MaxMemory != 0 || n.cfg.MaxMemoryPolicy != "" || n.cfg.Databases != 0 {
 		if n.Ready(n.ctx) != nil {
 			return nil
 		}
@@ -149,6 +154,15 @@ func (n *Node) flagChanges(changed flagSet, isNew bool) (changes []op.Op) {
 	default:
 		n.log.Warn("--maxmemory-policy is not applied: the cluster keeps its own policy; change that with CONFIG SET maxmemory-policy")
 	}
+	switch {
+	case !differing.databases:
+	case !compat.At(m.FeatureLevel).Tenants:
+		n.log.Warn("--databases is not applied: run ringraft cluster upgrade, and then CONFIG SET databases")
+	case changed.databases || founder && m.Settings.Databases == 0:
+		changes = append(changes, op.SetConfig{Name: "databases", Value: strconv.Itoa(n.cfg.Databases)})
+	default:
+		n.log.Warn("--databases is not applied: the cluster keeps its own number; change that with CONFIG SET databases")
+	}
 	return changes
 }
 
@@ -171,6 +185,6 @@ func (n *Node) changeCluster(change op.Op) (done bool, refusal error) {
 // rememberFlags does not fail the node, which must be able to start on a full disk.
 func (n *Node) rememberFlags() {
 	if err := n.settings.saveFlags(n.cfg.clusterFlags()); err != nil {
-		n.log.Warn("the next start cannot tell whether --requirepass, --maxmemory or --maxmemory-policy has changed", "err", err)
+		n.log.Warn("the next start cannot tell whether --requirepass, --databases, --maxmemory or --maxmemory-policy has changed", "err", err)
 	}
 }

@@ -102,6 +102,8 @@ type Config struct {
 	MaxMemory int64
 	// MaxMemoryPolicy becomes the cluster's setting maxmemory-policy, for example noeviction. It applies like MaxMemory. "" changes nothing.
 	MaxMemoryPolicy string
+	// Databases becomes the cluster's setting databases, from 16 to 1,024. It applies like MaxMemory. 0 changes nothing.
+	Databases int
 
 	// RedisCluster is the address of a port with the contract of Redis Cluster, or "". It has the same TLS as Redis, but does not need it.
 	// AdvertiseRedisCluster is where other machines reach it. If it listens on all interfaces, they get the host of AdvertiseRedis or

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
@@ -9,11 +8,11 @@ import (
 
 // dashboardMemory says what fills the cluster. It counts logical bytes of one replica of each group.
 type dashboardMemory struct {
-	Bytes     int64                 `json:"bytes"`
-	Capacity  int64                 `json:"capacity"`
-	Databases [database.Count]int64 `json:"databases"` // keys in each
-	Rules     []dashboardRule       `json:"rules"`
-	Applying  bool                  `json:"applying"` // see op.RuleReport
+	Bytes     int64           `json:"bytes"`
+	Capacity  int64           `json:"capacity"`
+	Databases []int64         `json:"databases"` // keys in each
+	Rules     []dashboardRule `json:"rules"`
+	Applying  bool            `json:"applying"` // see op.RuleReport
 }
 
 type dashboardRule struct {
@@ -27,7 +26,7 @@ type dashboardRule struct {
 }
 
 func newDashboardMemory(m placement.Map, nodes []op.NodeStatus) dashboardMemory {
-	doc := dashboardMemory{Capacity: m.Capacity()}
+	doc := dashboardMemory{Capacity: m.Capacity(), Databases: make([]int64, m.Settings.NumDatabases())}
 	for _, s := range op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes) {
 		doc.Rules = append(doc.Rules, dashboardRule{s.Prefix, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, s.Usage})
 	}
@@ -45,6 +44,15 @@ func (d *dashboardMemory) add(r *op.ReplicaStatus) {
 		return
 	}
 	for db, count := range r.Databases {
+		d.Databases[db] += count.Keys
+	}
+	if r.HighDatabases == nil {
+		return
+	}
+	for db, count := range *r.HighDatabases {
+		for len(d.Databases) <= db { // the setting was lowered
+			d.Databases = append(d.Databases, 0)
+		}
 		d.Databases[db] += count.Keys
 	}
 }

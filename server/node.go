@@ -152,7 +152,7 @@ func (n *Node) start() {
 	}
 	n.running.Go(func() {
 		if err := n.applyFlags(isNew); err != nil {
-			n.end(fmt.Errorf("applying requirepass, maxmemory and maxmemory-policy: %w", err))
+			n.end(fmt.Errorf("applying requirepass, databases, maxmemory and maxmemory-policy: %w", err))
 		}
 	})
 	n.running.Go(func() {
@@ -200,7 +200,7 @@ func (n *Node) open(given parts) (err error) {
 		Sentinel: n.cfg.AdvertiseSentinel, Standalone: n.cfg.standalone(), Users: n.cfg.firstUsers(), MaxMemory: n.cfg.MaxMemory, Room: n.cfg.shares().Room(), SnapshotMemory: n.cfg.shares().Snapshots,
 		FeedBytes: int(n.cfg.shares().Feed), LogMemory: n.cfg.shares().LogIndex, Archiver: n.archiver, MaxMemoryPolicy: n.cfg.MaxMemoryPolicy,
 		Hash: n.cfg.newClusterHash(), RequireHash: n.cfg.requiresHash(), AwaitRestore: n.cfg.AwaitRestore,
-		Witness: n.cfg.Witness, MemoryCopies: n.cfg.MemoryCopies,
+		Witness: n.cfg.Witness, MemoryCopies: n.cfg.MemoryCopies, Databases: n.cfg.Databases,
 	})
 	if err != nil {
 		return err

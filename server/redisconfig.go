@@ -6,6 +6,7 @@ import (
 	"io/fs"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -54,7 +55,7 @@ func (c *Config) checkRedis() error {
 		return invalid("UnixSocketPerm", fmt.Sprintf("%o", c.UnixSocketPerm), "it must lie between 0 and 777")
 	}
 	return cmp.Or(
-		c.checkPolicy(), c.checkRedisTLS(), c.checkRedisPorts(),
+		c.checkPolicy(), c.checkDatabases(), c.checkRedisTLS(), c.checkRedisPorts(),
 		checkAdvertised("AdvertiseSentinel", c.AdvertiseSentinel), checkAdvertised("AdvertiseRedisCluster", c.AdvertiseRedisCluster),
 	)
 }
@@ -69,6 +70,13 @@ func (c *Config) checkPolicy() error {
 		return invalid("MaxMemoryPolicy", c.MaxMemoryPolicy, "%v", err)
 	}
 	c.MaxMemoryPolicy = policy.String()
+	return nil
+}
+
+func (c *Config) checkDatabases() error {
+	if c.Databases != 0 && (c.Databases < database.LowCount || c.Databases > database.Count) {
+		return invalid("Databases", c.Databases, "it must lie between %d and %d", database.LowCount, database.Count)
+	}
 	return nil
 }
 

@@ -12,7 +12,7 @@ import (
 
 func (n *Node) newAcks() *acks.Tracker {
 	return acks.NewTracker(acks.Config{
-		Self: n.cfg.ID, Map: n.cluster.Map, Reachable: n.Reachable, Ask: n.askAcks, Statuses: n.statuses,
+		Self: n.cfg.ID, Map: n.cluster.Map, Reachable: n.Reachable, Ask: n.askAcks, Statuses: n.briefStatuses,
 		Replica: func(id uint64) acks.Replica {
 			g := n.replicas.Group(id)
 			if g == nil {

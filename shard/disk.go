@@ -34,7 +34,7 @@ func (n *Node) newDiskWatch() *health.DiskWatch {
 		},
 		Stalling:     n.cfg.Store.Slow,
 		Snapshotting: n.host.Snapshotting,
-		Neighbours:   func(ctx context.Context) []op.NodeStatus { return n.statuses(ctx, n.Neighbours()) },
+		Neighbours:   func(ctx context.Context) []op.NodeStatus { return n.briefStatuses(ctx, n.Neighbours()) },
 		OnLag:        func() { n.maintenance.BalanceSoon() },
 	})
 }

@@ -124,7 +124,7 @@ func TestJoiningReplicaInQuarantineNeverServes(t *testing.T) {
 		n.hosting.Quarantine(2, "its state differs")
 		m.Groups[1] = placement.Group{ID: 2, Replicas: []placement.Replica{joining}}
 		n.replicas.Promote(m)
-		if role := n.hosting.Status(2).Role; role != health.RoleQuarantined {
+		if role := n.hosting.Status(2, true).Role; role != health.RoleQuarantined {
 			t.Errorf("its role is %s, want %s", role, health.RoleQuarantined)
 		}
 	})

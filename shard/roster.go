@@ -52,7 +52,7 @@ func (n *Node) describeMember() (roster.Member, []roster.Claim) {
 func (n *Node) measureLed() (all []roster.Figures) {
 	for _, progress := range n.acks.Reports(n.ctx, n.cfg.ID, n.Map().Replicas(n.cfg.ID)) {
 		if r := n.replicas.Serving(progress.Group); r != nil {
-			all = append(all, figuresOf(progress, r.Status()))
+			all = append(all, figuresOf(progress, r.Status(false)))
 		}
 	}
 	return all
@@ -60,7 +60,7 @@ func (n *Node) measureLed() (all []roster.Figures) {
 
 func figuresOf(progress roster.Progress, s op.ReplicaStatus) roster.Figures {
 	slices.SortFunc(progress.Positions, func(a, b roster.Position) int { return cmp.Compare(a.Node, b.Node) })
-	return roster.Figures{Progress: progress, Applied: s.Applied, Locked: s.Locks > 0, Keys: s.Keys, Expiring: s.Expiring, Databases: s.Databases}
+	return roster.Figures{Progress: progress, Applied: s.Applied, Locked: s.Locks > 0, Keys: s.Keys, Expiring: s.Expiring, Databases: s.Databases, HighDatabases: s.HighDatabases}
 }
 
 func (n *Node) exchangeCards(ctx context.Context, node string, own roster.Card) (card roster.Card, err error) {

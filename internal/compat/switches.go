@@ -10,6 +10,7 @@ type Switches struct {
 	Compact      bool
 	SafeEviction bool
 	LongRecords  bool
+	Tenants      bool
 }
 
 // Switches returns the switches that groups turn on at this level.
@@ -22,5 +23,6 @@ func (f *Facts) Switches() Switches {
 		Compact:      f.Compact,
 		SafeEviction: f.SafeEviction,
 		LongRecords:  f.Transfers,
+		Tenants:      f.Tenants,
 	}
 }

@@ -3,6 +3,7 @@ package rulematch
 
 import (
 	"slices"
+	"sort"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
@@ -11,8 +12,10 @@ import (
 // None is the result for a key without a rule.
 const None = -1
 
-// Matcher is a radix tree of prefixes. It never changes, so goroutines may share it.
-type Matcher struct{ root node }
+// Matcher has a radix tree of prefixes for each database with rules. It never changes, so goroutines may share it.
+type Matcher struct {
+	roots []*node // by database
+}
 
 type node struct {
 	prefix   string
@@ -23,19 +26,22 @@ type node struct {
 
 // New returns a matcher for rules that ascend by prefix.
 func New(rules []rule.Rule) *Matcher {
-	var prefixes []string
+	prefixes := map[int][]string{}
 	numbers := map[string]int{}
+	end := 0
 	for i, r := range rules {
-		prefixes, numbers[r.Prefix] = append(prefixes, r.Prefix), i
+		db, _ := database.Split([]byte(r.Prefix))
+		prefixes[db] = append(prefixes[db], r.Prefix)
+		numbers[r.Prefix] = i
+		end = max(end, db+1)
 	}
-	for db := 1; db < database.Count && len(rules) > 0; db++ { // rules of database 0 end here
-		prefix := string(database.Prefix(db))
-		if _, ruled := numbers[prefix]; !ruled {
-			prefixes, numbers[prefix] = append(prefixes, prefix), None
+	m := &Matcher{roots: make([]*node, end)}
+	for db := range m.roots {
+		if len(prefixes[db]) > 0 {
+			m.roots[db] = new(build(string(database.Prefix(db)), None, prefixes[db], numbers))
 		}
 	}
-	slices.Sort(prefixes)
-	return &Matcher{build("", None, prefixes, numbers)}
+	return m
 }
 
 // build returns the node for sorted prefixes that all begin with common.
@@ -61,7 +67,11 @@ func build(common string, inherited int, prefixes []string, numbers map[string]i
 
 // Match returns the index of the rule with the longest prefix of key, or None.
 func (m *Matcher) Match(key []byte) int {
-	n := &m.root
+	db, _ := database.Split(key)
+	if db >= len(m.roots) || m.roots[db] == nil {
+		return None
+	}
+	n := m.roots[db]
 	for len(key) > len(n.prefix) {
 		i := slices.Index(n.labels, key[len(n.prefix)])
 		if i < 0 {
@@ -76,15 +86,37 @@ func (m *Matcher) Match(key []byte) int {
 	return n.rule
 }
 
-// PolicyOf returns the policy of one key, without a Matcher. It looks at all rules, which must ascend by prefix.
-func PolicyOf(key []byte, rules []rule.Rule, cluster rule.Policy) rule.Policy {
-	db, _ := database.Split(key)
-	shortest := len(database.Prefix(db)) // shorter prefixes belong to database 0
-	for _, r := range slices.Backward(rules) {
-		n := len(r.Prefix)
-		if n >= shortest && n <= len(key) && string(key[:n]) == r.Prefix {
-			return r.Policy(cluster)
-		}
+// Find is [Matcher.Match] by binary searches, for a caller that has no Matcher. The rules must ascend by prefix.
+func Find(key []byte, rules []rule.Rule) int {
+	shortest := 0 // shorter prefixes belong to database 0
+	if db, name := database.Split(key); db != 0 {
+		shortest = len(key) - len(name)
 	}
-	return cluster
+	for {
+		i := sort.Search(len(rules), func(i int) bool { return rules[i].Prefix > string(key) }) - 1
+		if i < 0 {
+			return None
+		}
+		prefix := rules[i].Prefix
+		shared := 0
+		for shared < min(len(key), len(prefix)) && key[shared] == prefix[shared] {
+			shared++
+		}
+		switch {
+		case shared < shortest:
+			return None
+		case shared == len(prefix):
+			return i
+		}
+		key = key[:shared] // a longer prefix of the key would come behind rule i
+	}
+}
+
+// PolicyOf returns the policy of one key. The rules must ascend by prefix.
+func PolicyOf(key []byte, rules []rule.Rule, cluster rule.Policy) rule.Policy {
+	i := Find(key, rules)
+	if i == None {
+		return cluster
+	}
+	return rules[i].Policy(cluster)
 }

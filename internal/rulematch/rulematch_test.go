@@ -12,7 +12,7 @@ import (
 )
 
 func TestLongestPrefixInTheDatabaseWins(t *testing.T) {
-	part := rapid.SampledFrom([]string{"a", "b", "ab", "\xff", "@", "@db1", ":", "@db1:", "@db12:"})
+	part := rapid.SampledFrom([]string{"a", "b", "ab", "\xff", "@", "@db1", ":", "@db1:", "@db12:", "@db16:", "\x00", string(database.Prefix(16)), string(database.Prefix(160))})
 	text := rapid.Map(rapid.SliceOfN(part, 0, 4), func(parts []string) string { return strings.Join(parts, "") })
 	rapid.Check(t, func(t *rapid.T) {
 		var rules []rule.Rule

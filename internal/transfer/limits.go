@@ -26,9 +26,20 @@ func Check(k Key, limits op.Limits) error {
 	return fmt.Errorf("key %.200q in database %d: %s", k.Key, k.DB, why)
 }
 
+// CheckDatabase returns why a cluster cannot store keys in a database, or nil.
+func CheckDatabase(db int, limits op.Limits) error {
+	switch {
+	case db < 0 || db >= database.Count:
+		return fmt.Errorf("a cluster can have databases 0 to %d; move such keys at the source", database.Count-1)
+	case limits.Databases != 0 && db >= limits.Databases:
+		return fmt.Errorf("the cluster has databases 0 to %d; run ringraft cluster config set databases %d", limits.Databases-1, database.Count)
+	}
+	return nil
+}
+
 func checkName(k Key, limits op.Limits) string {
-	if k.DB < 0 || k.DB >= database.Count {
-		return fmt.Sprintf("Ringraft has databases 0 to %d; move such keys at the source", database.Count-1)
+	if err := CheckDatabase(k.DB, limits); err != nil {
+		return err.Error()
 	}
 	name := k.Name()
 	db, _ := database.Split(name)

@@ -33,7 +33,7 @@ func keyCommands() []row {
 const errSwapDB = wire.Error("ERR SWAPDB is not supported: it would rename all keys. Let the clients select the other database")
 
 func selectDB(c *conn, q command.Request, r *wire.Reply) error {
-	db, err := command.ParseDB(q.Args[0])
+	db, err := q.ParseDB(q.Args[0])
 	if err == nil {
 		c.session.Select(db)
 		r.OK()

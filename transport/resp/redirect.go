@@ -160,6 +160,10 @@ func checkOneSlot(commands []command.Request) error {
 
 // checkDatabase refuses the commands that use other databases. A database is a prefix of its keys, so these would have other slots.
 func checkDatabase(q command.Request) error {
+	isOtherDatabase := func(arg []byte) bool {
+		db, err := q.ParseDB(arg)
+		return err == nil && db != 0
+	}
 	switch q.Name {
 	case "select":
 		if isOtherDatabase(q.Args[0]) {
@@ -173,11 +177,6 @@ func checkDatabase(q command.Request) error {
 		}
 	}
 	return nil
-}
-
-func isOtherDatabase(arg []byte) bool {
-	db, err := command.ParseDB(arg)
-	return err == nil && db != 0
 }
 
 // setReadOnly serves READONLY or READWRITE.

@@ -181,7 +181,7 @@ func TestBadInputChangesNothing(t *testing.T) {
 	b.command("zadd", "k", "1", "a")
 	place := b.wantElements("a 1").place(0)
 	for _, bad := range [][]string{
-		{"GET /keys/sorted", "", "db", "16"}, {"GET /keys/sorted", "", "cursor", "!"}, {"GET /history", "", "after", "x"},
+		{"GET /keys/sorted", "", "db", "1024"}, {"GET /keys/sorted", "", "cursor", "!"}, {"GET /history", "", "after", "x"},
 		{"GET /value", "", "from", "x"}, {"GET /element", "", "cell", "2"}, {"GET /element", "", "type", "string"},
 		{"PUT /element", "2", "offset", "-1"}, {"PUT /element", "2", "length", "2"},
 		{"POST /element", "[]"}, {"POST /element", "{"}, {"PUT /ttl", "", "ttl_ms", "-1"},

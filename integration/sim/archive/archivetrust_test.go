@@ -13,6 +13,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/testkit/memstore"
 	"github.com/ringraft/ringraft/internal/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/testkit/workload"
@@ -60,7 +61,7 @@ func TestSimBeforeFlushSurvivesTheLossOfItsPoint(t *testing.T) {
 				c.Store.SetFault(nil)
 				time.Sleep(40 * time.Second)
 				r := workload.ReadArchive(t, c.Store)
-				r.Scope.Databases = 1
+				r.Scope.Databases = database.Only(0)
 				instant, err := r.Choose(t.Context(), archive.When{Before: op.PointFlush})
 				if err != nil {
 					t.Fatal(err)

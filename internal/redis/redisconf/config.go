@@ -15,6 +15,7 @@ import (
 	"log/syslog"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -99,7 +100,10 @@ func Default() *Config {
 
 // DefaultSettings returns Redis's default for each name that [Config.Settings] can have.
 func DefaultSettings() map[string]string {
-	return map[string]string{"maxmemory": fmt.Sprint(int64(placement.MaxCapacity)), "maxmemory-policy": "noeviction", "notify-keyspace-events": ""}
+	return map[string]string{
+		"maxmemory": fmt.Sprint(int64(placement.MaxCapacity)), "maxmemory-policy": "noeviction", "notify-keyspace-events": "",
+		"databases": fmt.Sprint(database.LowCount),
+	}
 }
 
 // Load reads the arguments of redis-server, without the program's name, and the files that they name.

@@ -76,7 +76,7 @@ func TestErrorsNameTheLineAndNoPassword(t *testing.T) {
 		"user a\naclfile users.acl":                   "one place",
 		"requirepass hunter2\nuser default on nopass": "remove one",
 		"maxmemory 1.5gb":                             "whole number",
-		"databases 17":                                "16",
+		"databases 1025":                              "1024",
 		"port 0":                                      "nowhere",
 		"port 65536":                                  "65535",
 		"tls-port 1":                                  "tls-cert-file",

@@ -55,6 +55,7 @@ func appliedRows() []row {
 
 		apply("maxmemory", "the process's [memory](sizing.md) may allow less", setting("maxmemory", memorySize)),
 		apply("maxmemory-policy", "LRM becomes LRU", setting("maxmemory-policy", policy)),
+		apply("databases", "up to 1,024. There are at least 16", setting("databases", databaseCount)),
 		apply("notify-keyspace-events", "", setting("notify-keyspace-events", eventLetters)),
 		apply("min-replicas-to-write min-slaves-to-write", "it counts the other nodes that this one reaches. A single node then takes no writes, as a Redis without replicas",
 			field(between(0, math.MaxInt32), func(c *Config) *int { return &c.MinReplicas })),
@@ -100,7 +101,6 @@ func refusedRows() []row {
 
 func needlessRows() []row {
 	return []row{
-		{names: "databases", treatment: needless, note: "there are always 16, and more are refused", set: checkDatabases},
 		skip("each write is on disk before its reply",
 			`appendfsync no-appendfsync-on-rewrite stop-writes-on-bgsave-error auto-aof-rewrite-* aof-* rdb-* rdbchecksum rdbcompression
 			shutdown-*`),

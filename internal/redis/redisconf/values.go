@@ -179,13 +179,9 @@ func addUser(c *Config, d directive) error {
 	return nil
 }
 
-func checkDatabases(_ *Config, d directive) error {
-	value, err := d.value()
-	if err != nil {
-		return err
-	}
-	_, err = between(1, database.Count)(value)
-	return err
+func databaseCount(value string) (int, error) {
+	n, err := between(1, database.Count)(value)
+	return max(n, database.LowCount), err
 }
 
 func facility(value string) (syslog.Priority, error) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/bits"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
@@ -28,9 +27,9 @@ const (
 
 // Scope has the keys that a reader is asked about. The zero value has all.
 type Scope struct {
-	Databases uint16 // bit n stands for database n; 0 is all
-	Prefix    []byte // of the names within a database
-	Exact     bool   // Prefix is a whole name
+	Databases database.Set // empty: all
+	Prefix    []byte       // of the names within a database
+	Exact     bool         // Prefix is a whole name
 }
 
 func (s Scope) hasName(name []byte) bool {
@@ -40,12 +39,12 @@ func (s Scope) hasName(name []byte) bool {
 // isWhole reports whether the scope has all keys of its databases.
 func (s Scope) isWhole() bool { return len(s.Prefix) == 0 && !s.Exact }
 
-func (s Scope) databases() uint16 { return cmp.Or(s.Databases, everyDatabase) }
+func (s Scope) hasDatabase(db int) bool { return s.Databases.IsEmpty() || s.Databases.Has(db) }
 
 // flushesOfScope returns those that may have removed keys of the scope, the newest first.
 func (r *Reader) flushesOfScope() (found []*Flush) {
 	for _, f := range slices.Backward(r.flushes) {
-		if f.Emptied()&r.Scope.databases() != 0 {
+		if slices.ContainsFunc(f.Emptied(), r.Scope.hasDatabase) {
 			found = append(found, f)
 		}
 	}
@@ -54,8 +53,8 @@ func (r *Reader) flushesOfScope() (found []*Flush) {
 
 func (r *Reader) noFlush() error {
 	what := op.PointFlush
-	if bits.OnesCount16(r.Scope.Databases) == 1 {
-		what += fmt.Sprint(" of database ", bits.TrailingZeros16(r.Scope.Databases))
+	if db, single := r.Scope.Databases.Single(); single {
+		what += fmt.Sprint(" of database ", db)
 	}
 	if !r.Scope.isWhole() {
 		what += " with such keys"
@@ -77,9 +76,9 @@ func (r *Reader) chooseFlush(ctx context.Context) (*Instant, error) {
 		}
 		isLast := i == len(candidates)-1
 		switch {
-		case f.Emptied()&r.Scope.databases() == 0:
+		case !slices.ContainsFunc(f.Emptied(), r.Scope.hasDatabase):
 			continue
-		case f.Databases == 0 && r.Scope.Databases != 0 && !isLast:
+		case f.Databases.IsEmpty() && !r.Scope.Databases.IsEmpty() && !isLast:
 			return nil, r.doubt("the archive does not tell the database of the last flush", f, candidates[i+1])
 		case replays == mostReplays:
 			return nil, r.doubt("the last flushes have removed no such key", f)
@@ -110,11 +109,12 @@ func (r *Reader) checkRivals(f *Flush, earlier []*Flush) error {
 	if r.catalog.interrupted(f.Time, math.MaxInt64) || slices.ContainsFunc(r.catalog.chains, endsLater) {
 		return r.doubt("a gap in the archive may hide a later flush", f)
 	}
-	if bits.OnesCount16(r.Scope.databases()) == 1 || f.Databases == 0 {
+	if _, single := r.Scope.Databases.Single(); single || f.Databases.IsEmpty() {
 		return nil
 	}
+	isSpared := func(db int) bool { return !f.Databases.Has(db) }
 	for _, other := range earlier {
-		if other.Time > f.Time-rivalAge && other.Databases != 0 && other.Emptied()&^f.Databases != 0 {
+		if other.Time > f.Time-rivalAge && !other.Databases.IsEmpty() && slices.ContainsFunc(other.Emptied(), isSpared) {
 			return r.doubt("the last flushes were of different databases", f, other)
 		}
 	}
@@ -135,15 +135,15 @@ func (r *Reader) doubt(why string, flushes ...*Flush) error {
 // findDatabases reads them from the log if only the point of a flush is known. They stay unknown if its keys were deleted one by one.
 func (r *Reader) findDatabases(ctx context.Context, f *Flush) error {
 	i := slices.IndexFunc(r.catalog.points, func(p PointName) bool { return p.Time == f.Time && p.Reason == op.PointFlush })
-	if f.Databases != 0 || i < 0 {
+	if !f.Databases.IsEmpty() || i < 0 {
 		return nil
 	}
 	p, err := r.loadPoint(ctx, r.catalog.points[i])
 	for _, m := range p.Marks {
-		if err == nil && f.Databases == 0 {
+		if err == nil && f.Databases.IsEmpty() {
 			var n flushNote
 			n, err = r.flushBehind(ctx, m, p.Time)
-			f.Databases = n.Databases
+			f.Databases = databasesOf(n.Flush)
 		}
 	}
 	return err
@@ -226,7 +226,7 @@ func (r *Reader) targetBefore(ctx context.Context, n flushNote) (target, error) 
 		}
 		var earlier op.EntryBuilder
 		head := eachCommand(e.command, func(c op.Command) bool {
-			if f, ok := flushOf(c.Op); ok && f.Databases == n.Databases {
+			if f, ok := flushOf(c.Op); ok && databasesOf(f) == databasesOf(n.Flush) {
 				return false
 			}
 			earlier.Add(op.AppendCommand(nil, c))
@@ -327,7 +327,7 @@ var errFoundKey = errors.New("the key is found")
 // hasFlushedKey replays the state before a flush, and looks for a key of the scope that the flush removes.
 func (in *Instant) hasFlushedKey(ctx context.Context, f *Flush) (bool, error) {
 	scope := in.reader.Scope
-	databases := scope.databases() & f.Emptied()
+	emptied := f.Emptied()
 	var then placement.Configuration
 	encoded, err := in.Configuration(ctx)
 	if err == nil {
@@ -339,7 +339,8 @@ func (in *Instant) hasFlushedKey(ctx context.Context, f *Flush) (bool, error) {
 	matcher := rulematch.New(then.Rules)
 	isRemoved := func(key []byte) bool {
 		db, name := database.Split(key)
-		if op.KindOf(key) != op.ValueKind || databases>>db&1 == 0 || !scope.hasName(name) {
+		_, isEmptied := slices.BinarySearch(emptied, db)
+		if op.KindOf(key) != op.ValueKind || !isEmptied || !scope.hasDatabase(db) || !scope.hasName(name) {
 			return false
 		}
 		i := matcher.Match(key)

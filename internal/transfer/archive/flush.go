@@ -33,8 +33,8 @@ const (
 const notesAtOnce = 16
 
 const (
-	everyDatabase = 1<<database.Count - 1
-	uncounted     = "uncounted"
+	highCounts = "db%d_%s" // the counts of a flush of a high database
+	uncounted  = "uncounted"
 )
 
 // flushNote is a flush in the log of one group.
@@ -54,15 +54,21 @@ func (n flushNote) name() string {
 		}
 		counts = strings.ReplaceAll(strings.Trim(fmt.Sprint(n.Keys[:used]), "[]"), " ", "_")
 	}
+	if n.HighDatabase != 0 {
+		counts = fmt.Sprintf(highCounts, n.HighDatabase, counts)
+	}
 	return fmt.Sprintf(flushPattern, n.time, n.Group, n.Began, n.Index, n.Databases, n.KeyByKey, counts)
 }
 
 func parseFlushNote(name string, _ int64) (n flushNote, ok bool) {
 	var counts string
 	_, err := fmt.Sscanf(name, flushPattern, &n.time, &n.Group, &n.Began, &n.Index, &n.Databases, &n.KeyByKey, &counts)
+	if err == nil && n.Databases == 0 {
+		_, err = fmt.Sscanf(counts, highCounts, &n.HighDatabase, &counts)
+	}
 	if counts != uncounted {
-		n.Keys = make([]int64, database.Count)
-		for db, count := range strings.SplitN(counts, "_", database.Count) {
+		n.Keys = make([]int64, database.LowCount)
+		for db, count := range strings.SplitN(counts, "_", database.LowCount) {
 			n.Keys[db], _ = strconv.ParseInt(count, 10, 64) // then the name differs
 		}
 	}
@@ -102,11 +108,17 @@ func FlushesIn(index uint64, command []byte) (flushes []raftfsm.Flush) {
 }
 
 func flushOf(o op.Op) (f raftfsm.Flush, ok bool) {
-	flush, ok := o.(interface{ Flushed() (uint16, bool) })
-	if ok {
-		f.Databases, f.KeyByKey = flush.Flushed()
+	switch o := o.(type) {
+	case op.Flush:
+		return raftfsm.Flush{Databases: o.Databases, HighDatabase: o.HighDatabase}, true
+	case op.NoteFlush:
+		return raftfsm.Flush{Databases: o.Databases, HighDatabase: o.HighDatabase, KeyByKey: true}, true
 	}
-	return f, ok
+	return f, false
+}
+
+func databasesOf(f raftfsm.Flush) database.Set {
+	return database.Set{Low: f.Databases, High: f.HighDatabase}
 }
 
 // eachCommand ends at a damaged one, which a replay reports. It returns the head of the entry.
@@ -123,9 +135,9 @@ func eachCommand(command []byte, visit func(op.Command) (more bool)) op.Entry {
 
 // Flush is a FLUSHDB or a FLUSHALL.
 type Flush struct {
-	Time      int64  // log time, but wall time in a [Status] and an [Instant]
-	Databases uint16 // bit n stands for database n. It is 0 if they are not known
-	// Keys has how many keys each of the databases had. It is nil if that is not known.
+	Time      int64        // log time, but wall time in a [Status] and an [Instant]
+	Databases database.Set // empty if they are not known
+	// Keys is as in raftfsm.Flush, see [Flush.KeysOf]. It is nil if the numbers are not known.
 	Keys []int64
 	// KeyByKey says that the flush may have left some of them, because of a rule or its user's rights.
 	KeyByKey bool
@@ -135,36 +147,42 @@ type Flush struct {
 }
 
 // Emptied returns the databases that may have lost keys.
-func (f *Flush) Emptied() (databases uint16) {
+func (f *Flush) Emptied() (databases []int) {
 	if f.Keys == nil {
-		return cmp.Or(f.Databases, everyDatabase)
+		for db := range database.Count {
+			if f.Databases.IsEmpty() || f.Databases.Has(db) {
+				databases = append(databases, db)
+			}
+		}
 	}
-	for db, keys := range f.Keys {
+	for i, keys := range f.Keys {
 		if keys > 0 {
-			databases |= 1 << db
+			databases = append(databases, f.Databases.High+i)
 		}
 	}
 	return databases
 }
 
+// KeysOf returns how many keys an emptied database had. Keys must not be nil.
+func (f *Flush) KeysOf(db int) int64 { return f.Keys[db-f.Databases.High] }
+
 // String returns the databases and their numbers of keys.
 func (f *Flush) String() string {
 	switch {
-	case f.Databases == 0:
+	case f.Databases.IsEmpty():
 		return "database and keys are not known"
-	case f.Keys == nil && f.Databases == everyDatabase:
+	case f.Keys == nil && f.Databases == database.All():
 		return "all databases"
 	}
 	var parts []string
-	for db := range database.Count {
+	for _, db := range f.Emptied() {
 		switch {
-		case f.Emptied()>>db&1 == 0:
 		case f.Keys == nil:
 			parts = append(parts, fmt.Sprint("database ", db))
 		case f.KeyByKey:
-			parts = append(parts, fmt.Sprintf("database %d: up to %d keys", db, f.Keys[db]))
+			parts = append(parts, fmt.Sprintf("database %d: up to %d keys", db, f.KeysOf(db)))
 		default:
-			parts = append(parts, fmt.Sprintf("database %d: %d keys", db, f.Keys[db]))
+			parts = append(parts, fmt.Sprintf("database %d: %d keys", db, f.KeysOf(db)))
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -177,9 +195,9 @@ func (f *Flush) includes(n flushNote) bool {
 	case n.time-f.notes[len(f.notes)-1].time > flushGap || slices.ContainsFunc(f.notes, repeats):
 		return false
 	case f.KeyByKey && !n.KeyByKey:
-		return n.Databases != f.Databases && n.Databases&^f.Databases == 0
+		return n.HighDatabase == 0 && n.Databases != f.Databases.Low && n.Databases&^f.Databases.Low == 0
 	}
-	return n.Databases == f.Databases && n.KeyByKey == f.KeyByKey
+	return databasesOf(n.Flush) == f.Databases && n.KeyByKey == f.KeyByKey
 }
 
 func (f *Flush) add(n flushNote) {
@@ -203,7 +221,8 @@ func (a *Archive) flushNotes(ctx context.Context, before int64) ([]flushNote, er
 // withoutRepeats sorts notes, and drops those that a second leader has stored again. Counts come before none.
 func withoutRepeats(notes []flushNote) []flushNote {
 	byEntry := func(a, b flushNote) int {
-		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Index, b.Index), cmp.Compare(b.Databases, a.Databases))
+		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Index, b.Index),
+			cmp.Compare(b.Databases, a.Databases), cmp.Compare(a.HighDatabase, b.HighDatabase))
 	}
 	slices.SortFunc(notes, func(a, b flushNote) int { return cmp.Or(byEntry(a, b), slices.Compare(b.Keys, a.Keys)) })
 	return slices.CompactFunc(notes, func(a, b flushNote) bool { return byEntry(a, b) == 0 })
@@ -220,7 +239,7 @@ func joinFlushes(notes []flushNote, points []PointName) (flushes []*Flush) {
 		i := slices.IndexFunc(flushes[open:], func(f *Flush) bool { return f.includes(n) })
 		if i < 0 {
 			i = len(flushes) - open
-			flushes = append(flushes, &Flush{Time: n.time, Databases: n.Databases, KeyByKey: n.KeyByKey, Keys: make([]int64, database.Count)})
+			flushes = append(flushes, &Flush{Time: n.time, Databases: databasesOf(n.Flush), KeyByKey: n.KeyByKey, Keys: make([]int64, database.LowCount)})
 		}
 		flushes[open+i].add(n)
 	}
@@ -233,7 +252,7 @@ func joinFlushes(notes []flushNote, points []PointName) (flushes []*Flush) {
 	for i := 1; i < len(flushes); i++ {
 		flushes[i].previous = flushes[i-1].Time
 	}
-	return slices.DeleteFunc(flushes, func(f *Flush) bool { return f.Emptied() == 0 || f.Time < points[0].Time-noteSkew })
+	return slices.DeleteFunc(flushes, func(f *Flush) bool { return len(f.Emptied()) == 0 || f.Time < points[0].Time-noteSkew })
 }
 
 func hasNote(notes []flushNote, p PointName) bool {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -64,15 +65,15 @@ func TestBeforeFlushMeansTheLastThatRemovedKeysOfTheScope(t *testing.T) {
 			scope Scope
 			want  string
 		}{
-			{Scope{Databases: 1}, "@db1:page session"},
-			{Scope{Databases: 1, Prefix: []byte("order:")}, "@db1:page order:1"},
-			{Scope{Databases: 1 << 1}, "@db1:page"},
+			{Scope{Databases: database.Only(0)}, "@db1:page session"},
+			{Scope{Databases: database.Only(0), Prefix: []byte("order:")}, "@db1:page order:1"},
+			{Scope{Databases: database.Only(1)}, "@db1:page"},
 		} {
 			if got := keysBefore(r, c.scope, beforeFlush); got != c.want {
 				t.Errorf("release 1.2 %t, %+v: got %q, want %q", release12, c.scope, got, c.want)
 			}
 		}
-		if got := keysBefore(r, Scope{Databases: 1 << 2}, beforeFlush); !strings.Contains(got, "has no flush of database 2") {
+		if got := keysBefore(r, Scope{Databases: database.Only(2)}, beforeFlush); !strings.Contains(got, "has no flush of database 2") {
 			t.Errorf("release 1.2 %t, database 2: got %q", release12, got)
 		}
 	}
@@ -95,7 +96,7 @@ func TestBeforeFlushNamesTheChoicesIfItIsInDoubt(t *testing.T) {
 	r.apply(40, set("n", 1))
 	r.beginTimeline()
 	r.point(40, op.PointPeriodic)
-	if got := keysBefore(r, Scope{Databases: 1}, beforeFlush); !strings.Contains(got, "a gap in the archive may hide a later flush") {
+	if got := keysBefore(r, Scope{Databases: database.Only(0)}, beforeFlush); !strings.Contains(got, "a gap in the archive may hide a later flush") {
 		t.Errorf("after a gap: got %q", got)
 	}
 }

@@ -250,8 +250,8 @@ func (r *Report) checkSettings(ctx context.Context, source *keyspace) {
 		r.note("settings were not checked: %v", err)
 		return
 	}
-	if n := info(config).number("databases"); n > int64(database.Count) {
-		r.note("the server has %d databases; a write beyond database %d stops ringraft migrate follow", n, database.Count-1)
+	if n := info(config).number("databases"); n > database.LowCount {
+		r.note("the server has %d databases; a write beyond the cluster's setting databases stops ringraft migrate follow", n)
 	}
 	if events := config["notify-keyspace-events"]; events != "" {
 		r.note("notify-keyspace-events is %s; set the same with CONFIG SET after the move", events)

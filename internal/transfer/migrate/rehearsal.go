@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/internal/transfer"
@@ -39,7 +40,7 @@ type rehearsal struct {
 
 func startRehearsal(ctx context.Context, note func(string)) (*rehearsal, error) {
 	login := Server{User: "default", Password: rand.Text()}
-	node, err := server.New(server.Config{Groups: 1, Redis: "127.0.0.1:0", RequirePass: login.Password, StopTimeout: time.Second})
+	node, err := server.New(server.Config{Groups: 1, Databases: database.Count, Redis: "127.0.0.1:0", RequirePass: login.Password, StopTimeout: time.Second})
 	if err != nil {
 		return nil, err
 	}

@@ -49,8 +49,8 @@ func (s *sample) take(ctx context.Context, all info, most int64) error {
 			s.problem("%v", err)
 			continue
 		}
-		if mapped >= database.Count {
-			s.problem("database %d has %d keys, and Ringraft has databases 0 to %d", db, databases[db], database.Count-1)
+		if err := transfer.CheckDatabase(mapped, s.cluster); err != nil {
+			s.problem("database %d has %d keys, and %v", db, databases[db], err)
 			continue
 		}
 		share := int64(math.MaxInt64)

@@ -60,7 +60,7 @@ func parse(line []byte) (Record, error) {
 }
 
 func (l recordLine) record() (Record, error) {
-	const longestKey = op.MaxLongKey + len("@db15:")
+	const longestKey = op.MaxLongKey + database.LongestPrefix
 	p := Record{MediaType: l.MediaType}
 	key, invalid := l.KeyBytes()
 	switch {

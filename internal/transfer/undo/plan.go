@@ -73,12 +73,12 @@ type Options struct {
 // If the cluster has too little room for the past, the error matches [client.ErrConditionNotMet]. options may be nil.
 func NewPlan(ctx context.Context, c *client.Client, scope Scope, past Past, at int64, options *Options) (*Plan, error) {
 	options = cmp.Or(options, new(Options))
-	if err := scope.check(); err != nil {
-		return nil, err
-	}
 	placed, err := c.Map(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("reading the cluster map: %w", err)
+	}
+	if err := scope.check(placed.Settings.NumDatabases()); err != nil {
+		return nil, err
 	}
 	if !compat.At(placed.FeatureLevel).Archives {
 		return nil, op.Invalid("undo", "needs a newer feature level: update all nodes, then run ringraft cluster upgrade")

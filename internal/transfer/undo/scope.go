@@ -22,16 +22,17 @@ type Scope struct {
 	MayEvict    bool // a full group or quota evicts by its policy, also keys outside the scope
 }
 
-func (s Scope) check() error {
+// check refuses a scope for a cluster with so many databases.
+func (s Scope) check(databases int) error {
 	switch {
-	case s.Database < AllDatabases || s.Database >= database.Count:
-		return op.Invalid("database", "is %d; it must lie between 0 and %d", s.Database, database.Count-1)
+	case s.Database < AllDatabases || s.Database >= databases:
+		return op.Invalid("database", "is %d; it must lie between 0 and %d", s.Database, databases-1)
 	case s.Into == nil:
 		return nil
 	case s.Database == AllDatabases:
 		return op.Invalid("into-db", "takes the keys of one database, not of all")
-	case *s.Into < 0 || *s.Into >= database.Count || *s.Into == s.Database:
-		return op.Invalid("into-db", "is %d; it must lie between 0 and %d, and differ from the keys' own database", *s.Into, database.Count-1)
+	case *s.Into < 0 || *s.Into >= databases || *s.Into == s.Database:
+		return op.Invalid("into-db", "is %d; it must lie between 0 and %d, and differ from the keys' own database", *s.Into, databases-1)
 	}
 	return nil
 }
@@ -78,8 +79,8 @@ func (s Scope) source(key []byte) []byte {
 	return database.Key(s.Database, name)
 }
 
-// liveParts divides the live keys of the scope, so that one scan finds those of each part.
-func (s Scope) liveParts() []Scope {
+// liveParts divides the live keys of the scope, so that one scan finds those of each part. The cluster has so many databases.
+func (s Scope) liveParts(databases int) []Scope {
 	part := Scope{Prefix: s.Prefix, Exact: s.Exact, Database: s.Database}
 	if s.Into != nil {
 		part.Database = *s.Into
@@ -87,7 +88,7 @@ func (s Scope) liveParts() []Scope {
 	if part.Database != AllDatabases || len(s.Prefix) == 0 && !s.Exact {
 		return []Scope{part}
 	}
-	parts := make([]Scope, database.Count)
+	parts := make([]Scope, databases)
 	for db := range parts {
 		parts[db] = part
 		parts[db].Database = db

@@ -42,7 +42,7 @@ type survey struct {
 func (s *survey) run(ctx context.Context, placed placement.Map) error {
 	scans, ctx := errgroup.WithContext(ctx)
 	scans.SetLimit(scansInFlight)
-	for _, part := range s.scope.liveParts() {
+	for _, part := range s.scope.liveParts(placed.Settings.NumDatabases()) {
 		if part.Exact {
 			slot := placed.SlotOf(database.Key(part.Database, part.Prefix))
 			scans.Go(func() error { return s.scan(ctx, part, placed, slot, slot) })

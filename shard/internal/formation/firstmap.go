@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/clusterid"
@@ -22,6 +23,7 @@ type ClusterSpec struct {
 	MaxBytes                       int64 // of each group
 	MaxMemory, Room                int64
 	MaxMemoryPolicy                string
+	Databases                      int
 	Users                          []access.Account
 	FeatureLevel                   uint64
 }
@@ -77,6 +79,9 @@ func (p *firstPlanner) firstMap(ctx context.Context) (placement.Map, error) {
 		var chosen placement.Map
 		chosen, err = first.WithSetting("maxmemory-policy", p.spec.MaxMemoryPolicy)
 		first.Settings = chosen.Settings
+	}
+	if err == nil && compat.At(first.FeatureLevel).Tenants && p.spec.Databases != 0 {
+		first.Settings, err = first.Settings.Set("databases", strconv.Itoa(p.spec.Databases))
 	}
 	return first, err
 }

@@ -3,6 +3,7 @@ package group
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -20,7 +21,7 @@ func ReplicaStatus(group uint64, r consensus.Status) op.ReplicaStatus {
 	return s
 }
 
-// Status describes Raft and the state.
+// Status describes Raft and the state. It leaves out the usage of each rule.
 func (g *Group) Status() op.ReplicaStatus {
 	if g.Raft.Cold() {
 		return g.coldStatus()
@@ -37,6 +38,9 @@ func (g *Group) Status() op.ReplicaStatus {
 	if stats.Databases[0].Keys != stats.Keys {
 		s.Databases = new(stats.Databases)
 	}
+	if high := g.CountKeys(database.LowCount, database.Count-1); len(high) > 0 {
+		s.HighDatabases = &high
+	}
 	s.Protected = stats.ProtectedBytes
 	s.LargestSlot = stats.LargestSlot
 	s.Shedding = stats.Shedding || g.FSM.SnapshotOutdated()
@@ -51,7 +55,7 @@ func (g *Group) Status() op.ReplicaStatus {
 	s.Evicted = stats.Evicted
 	s.Expired = stats.Expired
 	s.EvictedPersistent = stats.EvictedPersistent
-	s.Rules = g.FSM.Rules()
+	s.Rules = &op.RuleReport{Applying: stats.Applying}
 	s.MemoryUsed = stats.MemoryUsed
 	s.MemoryHeld = stats.MemoryHeld
 	if g.Raft.Leader() == "" {
@@ -113,6 +117,12 @@ func (g *Group) Stats() raftfsm.Stats {
 		return stats.WithoutLeaving()
 	}
 	return stats
+}
+
+// CountKeys counts the keys of the databases from first to last, as Stats does.
+func (g *Group) CountKeys(first, last int) op.KeyCounts {
+	end, known := EndOfSplit(g.FSM.Lineage(), g.Map(), g.ID)
+	return g.FSM.CountKeys(first, last, known && end.Gone)
 }
 
 // lastEntry returns the newest entry of a running replica. After a restart, it applies its log only when a leader tells it to.

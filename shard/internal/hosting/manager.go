@@ -268,9 +268,9 @@ func (mg *Manager) restartLocked(r *Replica) {
 }
 
 // Status describes this node's replica of a group, also one that does not run.
-func (mg *Manager) Status(id uint64) op.ReplicaStatus {
+func (mg *Manager) Status(id uint64, withRules bool) op.ReplicaStatus {
 	if r := mg.Table.Member(id); r != nil {
-		s := r.Status()
+		s := r.Status(withRules)
 		if s.Role == health.RoleFollower && members.IsReader(r.Group.Placement(), r.Group.Member) {
 			s.Role = health.RoleReader
 		}

@@ -100,11 +100,14 @@ func (mg *Manager) start(r *Replica) error {
 	return nil
 }
 
-// Status describes the replica.
-func (r *Replica) Status() op.ReplicaStatus {
+// Status describes the replica. Without withRules, its op.RuleReport has only Applying.
+func (r *Replica) Status(withRules bool) op.ReplicaStatus {
 	s := r.Group.Status()
 	if !s.Cold {
 		s.Fallbacks = r.Reads.Fallbacks.Load()
+	}
+	if !s.Cold && withRules {
+		s.Rules = r.Group.FSM.Rules()
 		s.Rules.Epoch = duties.SettingsEpoch(r.Group)
 	}
 	return s

@@ -85,7 +85,7 @@ func (m *Master) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
 	if g == nil {
 		return nil
 	}
-	return g.Statuses(ctx, nodes)
+	return g.BriefStatuses(ctx, nodes)
 }
 
 // Candidates returns the candidates that have answered since this node's start, by id.
@@ -124,7 +124,7 @@ func (m *Master) survey(ctx context.Context, g *Replica) {
 			next[id] = c
 		}
 	}
-	for _, s := range g.Statuses(ctx, due) {
+	for _, s := range g.BriefStatuses(ctx, due) {
 		if s.State != health.StateDown {
 			next[s.Node] = Candidate{ID: s.Node, Redis: s.Redis, Sentinel: s.Sentinel, Witness: s.Witness, standalone: s.Standalone, asked: time.Now()}
 		}

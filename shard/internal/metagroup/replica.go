@@ -23,21 +23,22 @@ import (
 
 // Config has the dependencies of [Open].
 type Config struct {
-	Self        placement.Node                               // this node, as the cluster map should have it
-	Members     map[string]string                            // the nodes that formed the cluster, with their incarnations
-	Joined      uint64                                       // the epoch at which this node has joined; 0: it is one of them
-	FirstMap    func(context.Context) (placement.Map, error) // plans a new cluster
-	Log         *slog.Logger
-	Clock       clustertime.Source
-	Map         func() *placement.Map
-	HasSavedMap func() bool
-	OnChange    func(placement.Map)                                       // gets each new map
-	Certificate func() placement.Certificate                              // that this node uses now
-	Slow        func() bool                                               // whether the disk is slow
-	Statuses    func(ctx context.Context, nodes []string) []op.NodeStatus // asks nodes for their status
-	Health      *health.Monitor
-	Peers       *peercall.Client
-	Fail        func(error) // ends the node
+	Self          placement.Node                               // this node, as the cluster map should have it
+	Members       map[string]string                            // the nodes that formed the cluster, with their incarnations
+	Joined        uint64                                       // the epoch at which this node has joined; 0: it is one of them
+	FirstMap      func(context.Context) (placement.Map, error) // plans a new cluster
+	Log           *slog.Logger
+	Clock         clustertime.Source
+	Map           func() *placement.Map
+	HasSavedMap   func() bool
+	OnChange      func(placement.Map)                                       // gets each new map
+	Certificate   func() placement.Certificate                              // that this node uses now
+	Slow          func() bool                                               // whether the disk is slow
+	Statuses      func(ctx context.Context, nodes []string) []op.NodeStatus // asks nodes for their status
+	BriefStatuses func(ctx context.Context, nodes []string) []op.NodeStatus // the same, without the usage of each rule
+	Health        *health.Monitor
+	Peers         *peercall.Client
+	Fail          func(error) // ends the node
 
 	// See consensus.Config.
 	Witnessed  []witness.Progress

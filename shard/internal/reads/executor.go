@@ -78,8 +78,8 @@ func (rd *Reader) Stamp(keys [][]byte) uint64 {
 	return stamp
 }
 
-// CountKeys implements shard.Replicas.CountKeys.
-func (rd *Reader) CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64) (counts op.DatabaseCounts, ok bool) {
+// CountKeys implements shard.Replicas.CountDatabases.
+func (rd *Reader) CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64, first, last int) (counts op.KeyCounts, ok bool) {
 	r := rd.Replicas.Reads(group)
 	if r == nil || !r.group.Raft.CaughtUp() {
 		return counts, false
@@ -100,5 +100,5 @@ func (rd *Reader) CountKeys(ctx context.Context, group uint64, fresh bool, bound
 	if err := r.group.AwaitFinished(ctx); err != nil {
 		return counts, false
 	}
-	return r.group.Stats().Databases, true
+	return r.group.CountKeys(first, last), true
 }

@@ -46,7 +46,7 @@ func TestRulesThatWouldEvictNeedForce(t *testing.T) {
 	for line, want := range map[string]string{
 		"cache: --evict lru --max-bytes 1MiB": "evicted at once", "cache: --evict never --max-bytes 1MiB": "would fail at once",
 		"cache: --evict fifo": "not a policy", "cache: --max-bytes 1PiB": "above the cluster's memory", "cache: --max-bytes much": "not a size",
-		"cache:* --no-flush": "not a pattern", "--db 16": "between 0 and 15", "--no-flush": "name a PREFIX",
+		"cache:* --no-flush": "not a pattern", "--db 1024": "between 0 and 1023", "--no-flush": "name a PREFIX",
 	} {
 		s.Run(t, strings.Fields("rule set "+line)...).Check(t, console.ExitUsage, "", want)
 	}

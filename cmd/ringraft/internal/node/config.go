@@ -88,6 +88,7 @@ func readRedisFlags(f *console.Flags, cfg *server.Config) {
 	cfg.RequirePass = password(f)
 	cfg.MaxMemory = capacity(f, "maxmemory")
 	cfg.MaxMemoryPolicy = c.String("maxmemory-policy")
+	cfg.Databases = c.Int("databases")
 	cfg.RedisCluster = c.String("resp-cluster")
 	cfg.AdvertiseRedisCluster = c.String("advertise-resp-cluster")
 	cfg.RedisAlso = console.SplitList(c.String("resp-also"))

@@ -61,6 +61,7 @@ func (n *redisNode) configure() error {
 	n.cfg.RequirePass = ""
 	n.cfg.MaxMemory = 0
 	n.cfg.MaxMemoryPolicy = ""
+	n.cfg.Databases = 0
 	return nil
 }
 
@@ -75,6 +76,9 @@ func (n *redisNode) settings() map[string]string {
 	}
 	if n.cfg.MaxMemoryPolicy != "" {
 		settings["maxmemory-policy"] = n.cfg.MaxMemoryPolicy
+	}
+	if n.cfg.Databases != 0 {
+		settings["databases"] = strconv.Itoa(n.cfg.Databases)
 	}
 	maps.Copy(settings, n.conf.Settings)
 	return settings

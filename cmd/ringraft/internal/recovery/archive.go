@@ -13,7 +13,6 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
@@ -110,17 +109,14 @@ type flushedDatabase struct {
 
 func newArchiveEvent(e archive.Event) archiveEvent {
 	doc := archiveEvent{Time: e.Time, Event: e.Reason}
-	if e.Flush == nil || e.Flush.Databases == 0 {
+	if e.Flush == nil || e.Flush.Databases.IsEmpty() {
 		return doc
 	}
 	doc.KeyByKey = e.Flush.KeyByKey
-	for db := range database.Count {
-		if e.Flush.Emptied()>>db&1 == 0 {
-			continue
-		}
+	for _, db := range e.Flush.Emptied() {
 		flushed := flushedDatabase{DB: db}
 		if e.Flush.Keys != nil {
-			flushed.Keys = &e.Flush.Keys[db]
+			flushed.Keys = new(e.Flush.KeysOf(db))
 		}
 		doc.Databases = append(doc.Databases, flushed)
 	}

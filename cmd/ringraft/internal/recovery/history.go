@@ -65,7 +65,7 @@ func showHistory(ctx context.Context, cmd *console.Invocation, args []string) er
 		a.StringBytes = shownBytes
 	}
 	db, _ := database.Split(key)
-	a.Scope.Databases = 1 << db
+	a.Scope.Databases = database.Only(db)
 	bar := a.showProgress()
 	defer bar.Close()
 	err = a.History(ctx, key, since, func(c archive.Change) error {

@@ -66,6 +66,20 @@ func TestBeforeFlushTakesTheFlushOfItsDatabase(t *testing.T) {
 	}
 }
 
+func TestAnUndoOfOneDatabaseLeavesTheOthersAlone(t *testing.T) {
+	t.Parallel()
+	s := newArchivedShell(t, server.Config{Slots: testhash.Hash().String(), Groups: 2, Databases: 300})
+	s.send("select 201, set a 1, select 200, mset a 1 b 2, rpush list x, flushdb, set new 1, select 201, flushdb, set a 2")
+	s.run("undo --db 202 --to before-flush --yes").Check(t, console.ExitFailed, "", "has no flush of database 202")
+	s.run("undo --db 200 --into-db 300 --to before-flush --yes").Check(t, console.ExitUsage, "", "between 0 and 299")
+	s.run("undo --db 200 --to before-flush --yes").Check(t, 0, "3 restored, 0 reverted, 1 deleted\n", "before the flush: database 200: 3 keys")
+	wantOutput(t, s.run("archive status -o json"), 0, `"event":"flush","databases":[{"db":201,"keys":1}]`)
+	s.send("flushall")
+	s.run("undo --db 201 --to before-flush --yes").Check(t, 0, "1 restored, 0 reverted, 0 deleted\n", "all databases")
+	s.send("select 201, move a 0, select 0")
+	s.wantValues("a", "2")
+}
+
 func TestARebuiltClusterUsesTheSameLocation(t *testing.T) {
 	t.Parallel()
 	first := newArchivedShell(t, archiving(""))

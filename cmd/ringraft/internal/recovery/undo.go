@@ -161,7 +161,7 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 	}
 	a.Scope = archive.Scope{Prefix: scope.Prefix, Exact: scope.Exact}
 	if scope.Database != undo.AllDatabases {
-		a.Scope.Databases = 1 << scope.Database
+		a.Scope.Databases = database.Only(scope.Database)
 	}
 	instant, err := a.choose(ctx, when)
 	if err != nil {

@@ -51,7 +51,7 @@ func TestThePlanSaysWhatEachChoiceLoses(t *testing.T) {
 	s.send("select 9, lpop q:wait")
 	s.run("undo q: --to before-flush --into-db 9 --yes").Check(t, console.ExitCondition, "", "choose an empty database")
 	s.run("undo q: --to before-flush --into-db 0").Check(t, console.ExitUsage, "", "own database")
-	s.run("undo q: --to before-flush --into-db 16").Check(t, console.ExitUsage, "", "--into-db")
+	s.run("undo q: --to before-flush --into-db 1024").Check(t, console.ExitUsage, "", "--into-db")
 	s.run("undo --all --to before-flush --into-db 3").Check(t, console.ExitUsage, "", "one database")
 	s.run("undo --db 0 --exact --to before-flush").Check(t, console.ExitUsage, "", "name of a key")
 }

@@ -36,7 +36,7 @@ func TestBadSourcesAreRefusedWithoutTheirPasswords(t *testing.T) {
 	urls := strings.NewReplacer("A", "redis://:hunter2@a.invalid", "B", "redis://:hunter2@b.invalid")
 	for line, message := range map[string]string{
 		"follow A B": "its own database", "verify 1=A B": "its own database", "check 1=A 1=B": "both a.invalid:6379 and b.invalid:6379",
-		"follow 1=A 2=A/0": "named twice", "follow 16=A": "0 to 15", "follow A/3": "DB=URL", "follow x=A": "the URL must be",
+		"follow 1=A 2=A/0": "named twice", "follow 1024=A": "0 to 1023", "follow A/3": "DB=URL", "follow x=A": "the URL must be",
 		"follow 1=A/x": "the URL must be", "back 0=A 1=B": "once for each",
 	} {
 		o := clitest.Invocation{}.Run(t, strings.Fields("migrate "+urls.Replace(line))...)

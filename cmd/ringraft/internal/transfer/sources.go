@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/transfer/migrate"
 )
 
@@ -23,7 +24,7 @@ import (
 const (
 	sourcesUsage = "[DB=]URL..."
 	// maxSources is more than there are databases, so that the error for too many names the database.
-	maxSources = 64
+	maxSources = database.Count + 1
 )
 
 // mappedSource matches DB=URL, but not a password such as 1=x in 1=x@host.

@@ -43,7 +43,7 @@ func confirmSaved(_ *Client, _ command.Request, r *wire.Reply) error {
 func (c *Client) settings() map[string]string {
 	s := c.Server
 	all := map[string]string{
-		"appendonly": "yes", "appendfsync": "always", "save": "", "databases": strconv.Itoa(command.NumDBs),
+		"appendonly": "yes", "appendfsync": "always", "save": "",
 		"cluster-enabled": c.Mode().inConfig, "requirepass": "",
 		"proto-max-bulk-len": strconv.Itoa(wire.MaxArg),
 		"tcp-keepalive":      strconv.Itoa(int(KeepAliveIdle.Seconds())),

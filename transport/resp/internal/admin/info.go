@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"runtime"
@@ -297,10 +298,9 @@ func infoKeyspace(c *Client) ([]string, error) {
 		return nil, err
 	}
 	var lines []string
-	for db, n := range counts.Databases {
-		if n.Keys > 0 {
-			lines = append(lines, fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=0", db, n.Keys, n.Expiring))
-		}
+	for _, db := range slices.Sorted(maps.Keys(counts.Databases)) {
+		n := counts.Databases[db]
+		lines = append(lines, fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=0", db, n.Keys, n.Expiring))
 	}
 	return lines, nil
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -15,9 +16,6 @@ import (
 // DB is the number of a database.
 type DB int
 
-// NumDBs is how many there are. Database 0 has all keys without a prefix.
-const NumDBs = database.Count
-
 // errDBIndex is the error for a database that does not exist.
 const errDBIndex = wire.Error("ERR DB index is out of range")
 
@@ -28,24 +26,19 @@ func databaseCommands() []Spec {
 	}
 }
 
-func ParseDB(arg []byte) (DB, error) {
+// ParseDB reads the number of a database that the cluster has.
+func (q Request) ParseDB(arg []byte) (DB, error) {
 	n, ok := number.ParseInteger(arg)
 	switch {
 	case !ok:
 		return 0, wire.ErrNotInteger
-	case n < 0 || n >= int64(NumDBs):
+	case n < 0 || n >= int64(cmp.Or(q.Databases, database.Count)):
 		return 0, errDBIndex
 	}
 	return DB(n), nil
 }
 
 func (d DB) Prefix() []byte { return database.Prefix(int(d)) }
-
-// DBOfPrefix returns the database of all keys with a prefix. known is false if they may be in several.
-func DBOfPrefix(prefix []byte) (d DB, known bool) {
-	n, known := database.OfPrefix(prefix)
-	return DB(n), known
-}
 
 // Key returns the key that has a name in the database.
 func (d DB) Key(name []byte) []byte { return database.Key(int(d), name) }
@@ -98,7 +91,7 @@ func (q Request) Enter() {
 
 // runSelect only answers a SELECT in a transaction or script. Those give the following commands their database, see NextDB.
 func runSelect(_ *Tx, q Request, r *wire.Reply) error {
-	_, err := ParseDB(q.Args[0])
+	_, err := q.ParseDB(q.Args[0])
 	r.OK()
 	return err
 }
@@ -106,13 +99,13 @@ func runSelect(_ *Tx, q Request, r *wire.Reply) error {
 // NextDB returns the database of the command that follows q.
 func (q Request) NextDB() (DB, error) {
 	if q.Name == "select" {
-		return ParseDB(q.Args[0])
+		return q.ParseDB(q.Args[0])
 	}
 	return q.DB, nil
 }
 
 func runMoveKey(t *Tx, q Request, r *wire.Reply) error {
-	db, err := ParseDB(q.Args[1])
+	db, err := q.ParseDB(q.Args[1])
 	switch {
 	case err != nil:
 		return err

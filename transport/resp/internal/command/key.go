@@ -74,7 +74,7 @@ func runCopy(t *Tx, q Request, r *wire.Reply) error {
 		case option == "REPLACE":
 			replace = true
 		case option == "DB" && len(args) > 1:
-			db, err := ParseDB(args[1])
+			db, err := q.ParseDB(args[1])
 			if err != nil {
 				return err
 			}

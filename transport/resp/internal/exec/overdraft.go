@@ -1,12 +1,9 @@
 package exec
 
 import (
-	"slices"
-
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/rule"
 )
 
 // A commit has only the changed records, so it must say whether its commands may run in a full group. It gets the lowest overdraft of
@@ -32,17 +29,16 @@ func (t *Tx) commitOverdraft() op.Overdraft {
 // mayMoveIntoQuota reports whether data may go from one rule to another one that has a quota, as with RENAME.
 func (t *Tx) mayMoveIntoQuota() bool {
 	rules := t.source.groups.Rules
-	if t.writes < 2 || !slices.ContainsFunc(rules, func(r rule.Rule) bool { return r.MaxBytes != 0 }) {
+	if t.writes < 2 || len(rules) == 0 {
 		return false
 	}
-	matcher := rulematch.New(rules)
 	written := map[int]bool{}
 	limited := false
 	for _, e := range t.entries {
 		if !e.written {
 			continue
 		}
-		i := matcher.Match(e.key)
+		i := rulematch.Find(e.key, rules)
 		written[i] = true
 		if e.present && i != rulematch.None && rules[i].MaxBytes != 0 {
 			limited = true

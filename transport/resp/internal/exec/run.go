@@ -125,7 +125,7 @@ func (b *batch) newTx() *Tx {
 	}
 	table := b.borrowTable(min(len(first.Keys), op.MaxTxnKeys))
 	t := &Tx{source: s, shared: b.shared(), leastOverdraft: op.FullOverdraft, entryTable: table}
-	t.limits = op.Limits{MaxValue: int(s.groups.Settings.MaxValueBytes), Features: s.groups.FeatureLevel}
+	t.limits = op.Limits{MaxValue: int(s.groups.Settings.MaxValueBytes), Features: s.groups.FeatureLevel, Databases: s.groups.Settings.NumDatabases()}
 	t.named, t.memory.Account = t.logsPages() && s.groups.Settings.KeyEvents != 0, first.Memory
 	return t
 }

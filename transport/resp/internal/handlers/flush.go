@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
@@ -65,7 +66,6 @@ type flusher struct {
 	node   caller.Options
 
 	rules                []rule.Rule
-	matcher              *rulematch.Matcher
 	scanner, nodeScanner *keyspace.Scanner
 	keysLeft             bool // after flushGroups
 	keys                 keyspace.Cursor
@@ -94,33 +94,29 @@ func (f *flusher) begin(ctx context.Context) (done bool, err error) {
 		}
 		err = op.DecodeDetail(res.Detail, &f.rules)
 	}
-	f.matcher = rulematch.New(f.rules)
 	return true, err
 }
 
 func (f *flusher) keeps(key []byte) bool {
-	i := f.matcher.Match(key)
+	i := rulematch.Find(key, f.rules)
 	return i != rulematch.None && f.rules[i].NoFlush
 }
 
-// databases returns those to flush, as a bitmap. whole is the part of them that loses all keys, and that op.Flush can empty.
-func (f *flusher) databases() (asked, whole uint16) {
-	asked = 1 << f.db
+// databases returns those to flush. whole is a part of them that loses all keys, and that op.Flush can empty.
+func (f *flusher) databases() (asked, whole database.Set) {
+	asked = database.Only(int(f.db))
 	if f.all {
-		asked = 1<<command.NumDBs - 1
+		asked = database.All()
 	}
 	user := f.client.session.User()
 	if !compat.At(f.client.server.cfg.Cluster.Map().FeatureLevel).Compact || !user.Reads(nil) || !user.Writes(nil) {
-		return asked, 0
+		return asked, database.Set{}
 	}
 	whole = asked
 	for _, r := range f.rules {
-		db, known := command.DBOfPrefix([]byte(r.Prefix))
-		switch {
-		case r.NoFlush && known:
-			whole &^= 1 << db
-		case r.NoFlush:
-			return asked, 0
+		if r.NoFlush {
+			db, _ := database.Split([]byte(r.Prefix))
+			whole = whole.Without(db)
 		}
 	}
 	return asked, whole
@@ -134,7 +130,7 @@ func (f *flusher) noteKeyByKey(ctx context.Context) (done bool, err error) {
 		return true, nil
 	}
 	for _, o := range f.flushesOf(cluster.Map().GroupOf, asked) {
-		res := cluster.Do(ctx, op.NoteFlush{OnSlot: o.Slots[0], Databases: asked}, f.node)
+		res := cluster.Do(ctx, op.NoteFlush{OnSlot: o.Slots[0], Databases: asked.Low, HighDatabase: asked.High}, f.node)
 		if res.Err != nil {
 			return false, wire.ErrorOf(res.Err)
 		}
@@ -149,7 +145,7 @@ const removedAtOnce = 1024
 func (f *flusher) flushGroups(ctx context.Context) (done bool, err error) {
 	asked, whole := f.databases()
 	f.keysLeft = whole != asked
-	if whole == 0 {
+	if whole.IsEmpty() {
 		return true, nil
 	}
 	cluster := f.client.server.cfg.Cluster
@@ -174,7 +170,7 @@ func (f *flusher) flushGroups(ctx context.Context) (done bool, err error) {
 }
 
 // flushesOf returns the operation for each group.
-func (f *flusher) flushesOf(groupOf func(slot uint16) uint64, databases uint16) (flushes []op.Flush) {
+func (f *flusher) flushesOf(groupOf func(slot uint16) uint64, databases database.Set) (flushes []op.Flush) {
 	slots := map[uint64][]uint16{}
 	for slot := range uint16(op.Slots) {
 		if f.scope.has(slot) {
@@ -183,7 +179,7 @@ func (f *flusher) flushesOf(groupOf func(slot uint16) uint64, databases uint16) 
 		}
 	}
 	for _, group := range slices.Sorted(maps.Keys(slots)) {
-		flushes = append(flushes, op.Flush{Slots: slots[group], Databases: databases, Limit: removedAtOnce})
+		flushes = append(flushes, op.Flush{Slots: slots[group], Databases: databases.Low, HighDatabase: databases.High, Limit: removedAtOnce})
 	}
 	return flushes
 }

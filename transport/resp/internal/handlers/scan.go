@@ -167,12 +167,12 @@ func (c *Client) countNames(db command.DB) (n int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	counts, err := covered.count(ctx)
+	counts, err := covered.count(ctx, int(db))
 	if err != nil {
 		return 0, err
 	}
 	if !counts.Undivided || db == 0 {
-		return counts.Databases[db].Keys, nil
+		return counts.Databases[int(db)].Keys, nil
 	}
 	err = covered.newScanner(c.session.Options).Each(ctx, db.Prefix(), func(keys [][]byte) error {
 		n += int64(len(keys))

@@ -60,20 +60,20 @@ func newScanner(c *Client, db command.DB) (*keyspace.Scanner, error) {
 
 // count counts the keys for DBSIZE, and fails if a read of some group would. At the cluster port, it first reads from each group, so that
 // a node without a lease need not ask all others.
-func (s scope) count(ctx context.Context) (keyspace.Counts, error) {
+func (s scope) count(ctx context.Context, db int) (keyspace.Counts, error) {
 	opts := s.client.Options
 	if s.view != nil {
-		return s.countAfterReading(ctx, s.groups(), opts.At(op.Session))
+		return s.countAfterReading(ctx, db, s.groups(), opts.At(op.Session))
 	}
-	counts := s.server.cfg.KeyCounter.Count(ctx, s.groups(), opts)
+	counts := s.server.cfg.KeyCounter.Count(ctx, db, s.groups(), opts)
 	if len(counts.Leaderless) > 0 {
-		return s.countAfterReading(ctx, counts.Leaderless, opts)
+		return s.countAfterReading(ctx, db, counts.Leaderless, opts)
 	}
 	return counts, nil
 }
 
 // countAfterReading first reads from some groups at the client's level. That waits for elections, and adds their indexes to the session.
-func (s scope) countAfterReading(ctx context.Context, groups []uint64, counting caller.Options) (keyspace.Counts, error) {
+func (s scope) countAfterReading(ctx context.Context, db int, groups []uint64, counting caller.Options) (keyspace.Counts, error) {
 	reading := s.client.Options
 	reading.User = access.System
 	cluster := s.server.cfg.Cluster
@@ -84,7 +84,7 @@ func (s scope) countAfterReading(ctx context.Context, groups []uint64, counting 
 			return keyspace.Counts{}, wire.ErrorOf(res.Err)
 		}
 	}
-	counts := s.server.cfg.KeyCounter.Count(ctx, s.groups(), counting)
+	counts := s.server.cfg.KeyCounter.Count(ctx, db, s.groups(), counting)
 	if len(counts.Missing) > 0 {
 		return keyspace.Counts{}, wire.ErrorOf(op.Unavailable("no replica of group %d reports its keys", counts.Missing[0]))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/roster"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -22,7 +23,7 @@ const replicaPatience = 30 * time.Millisecond
 type LocalCounts interface {
 	Applied(group uint64) uint64
 	Lost(group uint64) bool
-	CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64) (counts op.DatabaseCounts, ok bool)
+	CountDatabases(ctx context.Context, group uint64, fresh bool, bound uint64, first, last int) (counts op.KeyCounts, ok bool)
 }
 
 // Counter counts the keys of the cluster.
@@ -34,36 +35,63 @@ type Counter struct {
 
 // Counts are the numbers of keys.
 type Counts struct {
-	Databases op.DatabaseCounts
+	Databases op.KeyCounts
 	// Undivided is true if a node with release 1.0.0 has counted a group. Its keys all count for database 0.
 	Undivided bool
 	// Leaderless are the groups whose leader was asked in vain. Their most recent replica counts instead.
 	Leaderless []uint64
 	// Missing are those of them of which no replica has answered.
 	Missing []uint64
+
+	first, last int // the databases that are counted
 }
 
-func (c *Counts) add(group *op.DatabaseCounts) {
-	for db, count := range group {
-		c.Databases[db].Keys += count.Keys
-		c.Databases[db].Expiring += count.Expiring
+func (c *Counts) add(db int, count op.KeyCount) {
+	if count.Keys > 0 && c.first <= db && db <= c.last {
+		sum := c.Databases[db]
+		c.Databases[db] = op.KeyCount{Keys: sum.Keys + count.Keys, Expiring: sum.Expiring + count.Expiring}
 	}
 }
 
-// Count counts the keys of some groups for a connection, at its read level.
-func (c Counter) Count(ctx context.Context, groups []uint64, session caller.Options) Counts {
+func (c *Counts) addAll(group op.KeyCounts) {
+	if c.first == c.last {
+		c.add(c.first, group[c.first])
+		return
+	}
+	for db, count := range group {
+		c.add(db, count)
+	}
+}
+
+// addReport adds the counts that another node has sent.
+func (c *Counts) addReport(low *op.DatabaseCounts, high *op.KeyCounts) {
+	for db, count := range low {
+		c.add(db, count)
+	}
+	if high != nil {
+		c.addAll(*high)
+	}
+}
+
+// Count counts the keys of a database in some groups for a connection, at its read level.
+func (c Counter) Count(ctx context.Context, db int, groups []uint64, session caller.Options) Counts {
+	return c.count(ctx, Counts{Databases: op.KeyCounts{}, first: db, last: db}, groups, session)
+}
+
+func (c Counter) count(ctx context.Context, counts Counts, groups []uint64, session caller.Options) Counts {
 	session.Seen = cmp.Or(session.Seen, new(caller.Seen))
-	counts, rest := c.countHere(ctx, groups, session)
+	rest := c.countHere(ctx, &counts, groups, session)
 	return c.addStatuses(ctx, counts, rest, session)
 }
 
-// Recent is Count for statistics: it may lack other clients' writes of the last second. It asks nobody, unless the connection has just written.
-// It leaves out groups that have neither a majority nor a usable replica here.
+// Recent is Count for statistics of all databases: it may lack other clients' writes of the last second.
+// It asks nobody, unless the connection has just written. It leaves out groups that have neither a majority nor a usable replica here.
 func (c Counter) Recent(ctx context.Context, groups []uint64, session caller.Options) Counts {
+	counts := Counts{Databases: op.KeyCounts{}, last: database.Count - 1}
 	if c.Roster == nil || session.Level == op.Linearizable {
-		return c.Count(ctx, groups, session)
+		return c.count(ctx, counts, groups, session)
 	}
-	counts, remote := c.countHere(ctx, groups, session.At(op.Session))
+	remote := c.countHere(ctx, &counts, groups, session.At(op.Session))
 	if c.Local != nil {
 		remote = slices.DeleteFunc(remote, c.Local.Lost)
 	}
@@ -79,7 +107,7 @@ func (c Counter) Recent(ctx context.Context, groups []uint64, session caller.Opt
 			rest = append(rest, group)
 			continue
 		}
-		counts.add(cmp.Or(f.Databases, &op.DatabaseCounts{{Keys: f.Keys, Expiring: f.Expiring}}))
+		counts.addReport(cmp.Or(f.Databases, &op.DatabaseCounts{{Keys: f.Keys, Expiring: f.Expiring}}), f.HighDatabases)
 	}
 	return c.addStatuses(ctx, counts, rest, session)
 }
@@ -99,28 +127,28 @@ func (c Counter) addStatuses(ctx context.Context, counts Counts, rest []uint64, 
 			continue
 		}
 		counts.Undivided = counts.Undivided || !replica.CountsDatabases
-		counts.add(cmp.Or(replica.Databases, &op.DatabaseCounts{{Keys: replica.Keys, Expiring: replica.Expiring}}))
+		counts.addReport(cmp.Or(replica.Databases, &op.DatabaseCounts{{Keys: replica.Keys, Expiring: replica.Expiring}}), replica.HighDatabases)
 	}
 	return counts
 }
 
 // countHere adds up the replicas of this node that are fresh enough, and returns the other groups.
-func (c Counter) countHere(ctx context.Context, groups []uint64, session caller.Options) (counts Counts, rest []uint64) {
+func (c Counter) countHere(ctx context.Context, counts *Counts, groups []uint64, session caller.Options) (rest []uint64) {
 	if c.Local == nil || session.Level == op.Linearizable {
-		return counts, groups
+		return groups
 	}
 	ctx, cancel := context.WithTimeout(ctx, replicaPatience)
 	defer cancel()
 	fresh := session.Level != op.Local && session.Level != op.Session
 	for _, group := range groups {
-		here, ok := c.Local.CountKeys(ctx, group, fresh, session.Seen.Newest(group))
+		here, ok := c.Local.CountDatabases(ctx, group, fresh, session.Seen.Newest(group), counts.first, counts.last)
 		if ok {
-			counts.add(&here)
+			counts.addAll(here)
 		} else {
 			rest = append(rest, group)
 		}
 	}
-	return counts, rest
+	return rest
 }
 
 // firstReplicas uses cached statuses only for groups that have no replica here.

@@ -24,8 +24,8 @@ func (n *countedNode) Reachable(string) bool       { return true }
 func (n *countedNode) Lost(uint64) bool            { return false }
 func (n *countedNode) Applied(group uint64) uint64 { return group % 2 }
 
-func (n *countedNode) CountKeys(_ context.Context, group uint64, fresh bool, _ uint64) (op.DatabaseCounts, bool) {
-	return op.DatabaseCounts{{Keys: 100}}, group == 1 && (n.leased || !fresh)
+func (n *countedNode) CountDatabases(_ context.Context, group uint64, fresh bool, _ uint64, _, _ int) (op.KeyCounts, bool) {
+	return op.KeyCounts{0: {Keys: 100}}, group == 1 && (n.leased || !fresh)
 }
 
 func (n *countedNode) status(_ context.Context, node string) op.NodeStatus {
@@ -63,12 +63,12 @@ func TestCountsComeFromTheNearestSourceThatIsFreshEnough(t *testing.T) {
 				counter := Counter{Local: node, Survey: peers.NewSurvey(others, "n1", node.status)}
 				session := caller.Options{Level: test.level, Seen: new(caller.Seen)}
 				node.entries.Store(1)
-				counter.Count(t.Context(), []uint64{1, 2}, session)
+				counter.Count(t.Context(), 0, []uint64{1, 2}, session)
 
 				node.entries.Store(2)
 				session.Seen.Note(2, test.written)
 				time.Sleep(test.pause)
-				if got := counter.Count(t.Context(), []uint64{1, 2}, session).Databases[0].Keys; got != test.want {
+				if got := counter.Count(t.Context(), 0, []uint64{1, 2}, session).Databases[0].Keys; got != test.want {
 					t.Errorf("%d keys, want %d", got, test.want)
 				}
 			})
