@@ -2,13 +2,14 @@ package access
 
 import (
 	"context"
-	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/login"
 )
 
 // Open returns a directory of a cluster without users.
@@ -105,42 +106,63 @@ func (u *User) Writes(key []byte) bool {
 
 // Directory has the users of a cluster, as a node knows them. Make it with [NewDirectory]. Any goroutine may use it.
 type Directory struct {
-	anybody *User // who has not logged in
-	hasher  hasher
+	anybody   *User // who has not logged in
+	verifiers *login.Verifiers
 
 	mu       sync.Mutex
-	set      bool // the accounts are known
-	accounts []Account
-	users    map[string]*User       // who has logged in since the start, by name
-	checks   map[credentials]*check // those in progress, and those that have succeeded
+	accounts []Account                 // ascending by name
+	users    map[string]*User          // who has logged in since the start, by name
+	keyrings map[string]*login.Keyring // of the users for whom somebody has tried a login
 }
 
 // NewDirectory returns a directory that does not know the users yet.
 func NewDirectory() *Directory {
-	return &Directory{anybody: newUser("", unknown), hasher: hasher{busy: make(chan struct{}, 1)}, users: map[string]*User{}, checks: map[credentials]*check{}}
+	return &Directory{anybody: newUser("", unknown), verifiers: login.NewVerifiers(), users: map[string]*User{}, keyrings: map[string]*login.Keyring{}}
 }
 
 // Set takes over the accounts of a newer cluster map. They must not change afterwards.
 func (d *Directory) Set(accounts []Account) {
+	byName := func(a, b Account) int { return strings.Compare(a.Name, b.Name) }
+	if !slices.IsSortedFunc(accounts, byName) {
+		accounts = slices.SortedFunc(slices.Values(accounts), byName)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.set && reflect.DeepEqual(d.accounts, accounts) {
-		return
-	}
-	d.set = true
+	before := d.accounts
 	d.accounts = accounts
-	d.dropOutdatedChecksLocked()
 	if len(accounts) == 0 {
 		d.anybody.rights.Store(all)
 	} else {
 		d.anybody.rights.Store(none)
 	}
-	for name, u := range d.users {
-		u.grant(d.rightsLocked(name))
-		if _, found := d.findLocked(name); !found {
-			delete(d.users, name) // another user of this name is somebody else
+	for i := range before {
+		old := &before[i]
+		for len(accounts) > 0 && accounts[0].Name < old.Name {
+			accounts = accounts[1:]
+		}
+		if len(accounts) > 0 && accounts[0].Name == old.Name {
+			d.updateLocked(old, &accounts[0])
+		} else {
+			d.removeLocked(old.Name)
 		}
 	}
+}
+
+func (d *Directory) updateLocked(old, next *Account) {
+	if !slices.EqualFunc(old.Secrets, next.Secrets, Secret.equals) {
+		delete(d.keyrings, old.Name)
+	}
+	if u := d.users[old.Name]; u != nil && !old.Same(*next) {
+		u.grant(d.rightsLocked(old.Name))
+	}
+}
+
+func (d *Directory) removeLocked(name string) {
+	if u := d.users[name]; u != nil {
+		u.grant(none)
+	}
+	delete(d.users, name) // another user of this name is somebody else
+	delete(d.keyrings, name)
 }
 
 func (d *Directory) rightsLocked(name string) *rights {
@@ -160,12 +182,11 @@ func (d *Directory) Has(name string) bool {
 }
 
 func (d *Directory) findLocked(name string) (Account, bool) {
-	for _, a := range d.accounts {
-		if a.Name == name {
-			return a, true
-		}
+	i, found := slices.BinarySearchFunc(d.accounts, name, func(a Account, name string) int { return strings.Compare(a.Name, name) })
+	if !found {
+		return Account{}, false
 	}
-	return Account{}, false
+	return d.accounts[i], true
 }
 
 // Anybody returns the user of a connection on which nobody has logged in.

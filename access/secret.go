@@ -2,12 +2,12 @@ package access
 
 import (
 	"bytes"
-	"crypto/pbkdf2"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/base64"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/login"
 )
 
 // Secret is what the cluster keeps of a secret.
@@ -16,15 +16,16 @@ type Secret struct {
 	// Salt is for passwords that people have chosen. Their hash is slow. Without salt, it is a secret that [NewSecret] has
 	// made, which nobody can guess, or the SHA-256 of a password from Redis.
 	Salt []byte `codec:"salt,omitempty"`
+	// Verifier is a fast hash of a password with a salt. [KeepSecret] makes it, so that even the first login is fast. Nodes keep it only in
+	// memory. Do not store it.
+	Verifier []byte `codec:"-" json:"-"`
 }
 
 const (
 	madePrefix = "rr_" // of secrets that NewSecret makes
 	madeBytes  = 32    // random ones
-	saltBytes  = 16
-	rounds     = 100_000 // of PBKDF2: some 20 ms
-	// MinPassword is the length of the shortest password, in bytes, and MaxPassword that of the longest.
-	MinPassword = 12
+	// MinPassword is the length of the shortest password that gets no warning, in bytes. MaxPassword is that of the longest.
+	MinPassword = login.AdvisedLength
 	MaxPassword = 512
 )
 
@@ -42,9 +43,7 @@ func KeepSecret(text string) Secret {
 		sum := sha256.Sum256([]byte(text))
 		return Secret{Hash: sum[:]}
 	}
-	salt := make([]byte, saltBytes)
-	_, _ = rand.Read(salt) // never fails
-	return Secret{Hash: slowHash(text, salt), Salt: salt}
+	return Secret(login.NewSecret(text))
 }
 
 // made reports whether a text can be a secret of NewSecret.
@@ -53,24 +52,5 @@ func made(text string) bool {
 	b, err := base64.RawURLEncoding.DecodeString(rest)
 	return ok && err == nil && len(b) == madeBytes
 }
-
-func slowHash(text string, salt []byte) []byte {
-	hash, err := pbkdf2.Key(sha256.New, text, salt, rounds, sha256.Size)
-	if err != nil {
-		panic(err) // only for parameters that are wrong
-	}
-	return hash
-}
-
-// is reports whether s was kept of the text.
-func (s Secret) is(text string) bool {
-	if s.salted() {
-		return subtle.ConstantTimeCompare(slowHash(text, s.Salt), s.Hash) == 1
-	}
-	sum := sha256.Sum256([]byte(text))
-	return subtle.ConstantTimeCompare(sum[:], s.Hash) == 1
-}
-
-func (s Secret) salted() bool { return len(s.Salt) > 0 }
 
 func (s Secret) equals(other Secret) bool { return bytes.Equal(s.Hash, other.Hash) }

@@ -311,14 +311,31 @@ func (o SetUser) Check(l Limits) *Error {
 	}
 	return nil
 }
-func (o SetUser) AppendTo(b []byte) []byte {
-	return appendBool(appendBool(appendBytes(b, EncodeDetail(o.Account)), o.Revoke), o.Remove)
-}
-func (r *reader) setUser() Op {
-	return SetUser{Account: r.account("user"), Revoke: r.bool("revoke"), Remove: r.bool("remove")}
+
+// userDocument is an account in a request. Releases up to 1.3 ignore the other fields.
+type userDocument struct {
+	access.Account
+	Verifiers [][]byte `codec:"verifiers,omitempty"` // one for each secret. An encoded account never has them, so they reach no disk
 }
 
-func (r *reader) account(field string) (a access.Account) {
+func (o SetUser) AppendTo(b []byte) []byte {
+	doc := userDocument{Account: o.Account}
+	if slices.ContainsFunc(o.Account.Secrets, func(s access.Secret) bool { return len(s.Verifier) > 0 }) {
+		for _, s := range o.Account.Secrets {
+			doc.Verifiers = append(doc.Verifiers, s.Verifier)
+		}
+	}
+	return appendBool(appendBool(appendBytes(b, EncodeDetail(doc)), o.Revoke), o.Remove)
+}
+func (r *reader) setUser() Op {
+	doc := r.user("user")
+	for i := range min(len(doc.Secrets), len(doc.Verifiers)) {
+		doc.Secrets[i].Verifier = append([]byte(nil), doc.Verifiers[i]...)
+	}
+	return SetUser{Account: doc.Account, Revoke: r.bool("revoke"), Remove: r.bool("remove")}
+}
+
+func (r *reader) user(field string) (a userDocument) {
 	if b := r.bytes(field); len(b) > maxAccount { // its elements take more memory than their bytes
 		r.fail("%s: has %d bytes; the limit is %d", field, len(b), maxAccount)
 	} else if err := DecodeDetail(b, &a); err != nil {
@@ -331,7 +348,7 @@ func (ChangeUser) Code() Code { return CodeChangeUser }
 func (o ChangeUser) AppendTo(b []byte) []byte {
 	return appendBytes(o.SetUser.AppendTo(b), EncodeDetail(o.Before))
 }
-func (r *reader) changeUser() Op { return ChangeUser{r.setUser().(SetUser), r.account("before")} }
+func (r *reader) changeUser() Op { return ChangeUser{r.setUser().(SetUser), r.user("before").Account} }
 
 func (ListUsers) Code() Code               { return CodeListUsers }
 func (ListUsers) Check(Limits) *Error      { return nil }

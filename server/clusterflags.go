@@ -2,11 +2,13 @@ package server
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/login"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -54,29 +56,26 @@ func (c *Config) changedSince(last clusterFlags) flagSet {
 	changed := flagSet{password: c.RequirePass != "", maxMemory: c.MaxMemory != last.MaxMemory, policy: c.MaxMemoryPolicy != last.Policy}
 	changed.databases = c.Databases != last.Databases
 	if last.Password != nil {
-		changed.password = !c.logsInAs(access.Account{Secrets: []access.Secret{*last.Password}})
+		changed.password = !c.isPasswordOf(login.NewVerifiers(), *last.Password)
 	}
 	return changed
 }
 
 // differingFrom returns the given flags that a cluster does not have.
-func (c *Config) differingFrom(m placement.Map) flagSet {
+func (c *Config) differingFrom(m placement.Map, verifiers *login.Verifiers) flagSet {
 	_, _, otherMemory := m.MaxMemoryChange(c.MaxMemory)
 	unchosen := compat.At(m.FeatureLevel).SafeEviction && !m.Settings.PolicyChosen()
 	return flagSet{
-		password:  c.RequirePass != "" && !c.logsInAs(access.Find(m.Users, defaultUser)),
+		password:  c.RequirePass != "" && !c.isPasswordOf(verifiers, access.Find(m.Users, defaultUser).Secrets...),
 		maxMemory: c.MaxMemory != 0 && otherMemory,
 		policy:    c.MaxMemoryPolicy != "" && (c.MaxMemoryPolicy != m.Settings.Policy().String() || unchosen),
 		databases: c.Databases != 0 && c.Databases != m.Settings.NumDatabases(),
 	}
 }
 
-// logsInAs reports whether RequirePass is one of an account's secrets.
-func (c *Config) logsInAs(a access.Account) bool {
-	users := access.NewDirectory() // that of the node has firstUsers, and clients may keep it busy
-	users.Set([]access.Account{{Name: defaultUser, Secrets: a.Secrets}})
-	_, err := users.Login(defaultUser, c.RequirePass)
-	return err == nil
+// isPasswordOf reports whether RequirePass is one of the secrets. If so, verifiers has it afterwards.
+func (c *Config) isPasswordOf(verifiers *login.Verifiers, secrets ...access.Secret) bool {
+	return slices.ContainsFunc(secrets, func(s access.Secret) bool { return verifiers.Matches(login.Secret(s), c.RequirePass) })
 }
 
 // firstUsers returns the users that RequirePass gives a cluster without any.
@@ -100,6 +99,9 @@ func (c *Config) withPassword(a access.Account) access.Account {
 // applyFlags gives the cluster the flags that are due, once the node is ready. It tries until the node ends. The error is a refusal.
 // isNew says that the node belonged to no cluster at its start.
 func (n *Node) applyFlags(isNew bool) error {
+	if n.cfg.RequirePass != "" && len(n.cfg.RequirePass) < access.MinPassword {
+		login.WarnOfShortPassword(n.log, defaultUser)
+	}
 	var changed flagSet
 	if last := n.settings.lastFlags(); last != nil {
 		changed = n.cfg.changedSince(*last)
@@ -126,7 +128,7 @@ func (n *Node) applyFlags(isNew bool) error {
 // flagChanges returns the operations for the flags that are due, and logs those that the cluster overrides.
 func (n *Node) flagChanges(changed flagSet, isNew bool) (changes []op.Op) {
 	m := n.shard.Map()
-	differing := n.cfg.differingFrom(m)
+	differing := n.cfg.differingFrom(m, n.shard.Users().Verifiers())
 	switch {
 	case !differing.password:
 	case changed.password || len(m.Users) == 0:

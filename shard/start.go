@@ -54,6 +54,8 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 	n.background.Start(n.watchMembership)
 	n.background.Start(n.maintenance.Run)
 	n.background.Start(func() { n.cluster.FetchNewer(n.ctx) })
+	n.background.Start(func() { n.verifiers.Send(n.ctx) })
+	n.background.Start(func() { n.verifiers.Fetch(n.ctx) })
 	n.background.Start(n.roster.Run)
 	n.background.Start(func() { n.clock.Run(n.ctx) })
 	n.background.Start(func() { n.master.tracker.Run(n.ctx) })

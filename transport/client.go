@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/netip"
@@ -43,7 +44,7 @@ func (c *serverConn) login(o op.Login) op.Result {
 	if c.cfg.Users.Anybody().Unknown() {
 		return op.Fail(op.Unavailable("this node does not know the users of the cluster yet"))
 	}
-	u, err := c.cfg.Users.Login(o.Name, o.Secret)
+	u, err := c.cfg.Users.LoginFrom(context.Background(), c.conn.RemoteAddr().String(), o.Name, o.Secret)
 	switch {
 	case errors.Is(err, access.ErrBusy):
 		return op.Fail(op.Unavailable("%v", err))

@@ -113,7 +113,7 @@ func forUsers(users *access.Directory, needed access.Ability, serve http.Handler
 		}
 		if name, secret, named := r.BasicAuth(); named && !u.MayAll() {
 			var err error
-			switch u, err = users.Login(name, secret); {
+			switch u, err = users.LoginFrom(r.Context(), r.RemoteAddr, name, secret); {
 			case errors.Is(err, access.ErrBusy):
 				http.Error(out, err.Error(), http.StatusTooManyRequests)
 				return

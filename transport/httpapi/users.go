@@ -36,7 +36,7 @@ func (c *call) identify() (*access.User, *problem) {
 		}
 		return nil, &problem{status: http.StatusUnauthorized, kind: "unauthorized", field: "Authorization", detail: "this cluster has users: send a name and a secret"}
 	}
-	u, err := c.server.cfg.Users.Login(name, secret)
+	u, err := c.server.cfg.Users.LoginFrom(c.request.Context(), c.request.RemoteAddr, name, secret)
 	switch {
 	case errors.Is(err, access.ErrBusy):
 		return nil, tooBusy(err.Error())

@@ -119,7 +119,7 @@ func auth(c *conn, q command.Request, r *wire.Reply) error {
 		r.OK()
 		return nil
 	}
-	u, err := c.server.cfg.Users.Login(name, string(secret))
+	u, err := c.server.cfg.Users.LoginFrom(c.ctx, c.admin.Address(), name, string(secret))
 	switch {
 	case errors.Is(err, access.ErrBusy):
 		return wire.Error("ERR " + err.Error())

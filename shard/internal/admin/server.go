@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/clusterid"
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/login"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -41,6 +42,7 @@ type Config struct {
 	Copies     *copies.Store
 	Backups    *backup.Coordinator
 	Restores   *backup.Restorer
+	Verifiers  *login.Verifiers
 	Do         group.Do
 	Map        func() *placement.Map
 	Meta       func() *metagroup.Replica

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/login"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -43,6 +44,9 @@ func (a *Server) setUser(ctx context.Context, o op.SetUser, before *access.Accou
 	}
 	if level := a.Map().FeatureLevel; (o.Account.Limits != access.Limits{}) && !compat.At(level).Revocation || o.Account.Scripts != 0 && !compat.At(level).ScriptTime {
 		return op.Fail(op.Invalid("user", "cannot have limits yet: update all nodes, then run ringraft cluster upgrade"))
+	}
+	for _, secret := range o.Account.Secrets {
+		a.Verifiers.Add(login.Secret(secret))
 	}
 	if a.onlyGrants(o, before) {
 		return a.changeAtFastNodes(ctx, c)

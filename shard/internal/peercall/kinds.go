@@ -26,6 +26,7 @@ const (
 	Blank         Kind = 44 // the id of a group, for its leader: append an empty entry → whether it has
 	Log           Kind = 45 // the id of a group → consensus.LogStatus
 	Snapshot      Kind = 46 // a consensus.SnapshotCall → consensus.SnapshotAnswer
+	Verifiers     Kind = 50 // a login.Message → a login.Entry for each verifier that the sender may lack
 
 	// These and Confirm consist of claims: a group and a term each. The number of the sender's quiet
 	// connection to this node can follow. All numbers have eight bytes.

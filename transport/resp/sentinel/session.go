@@ -136,7 +136,7 @@ func (s *session) login(user, password string) error {
 	if anybody := users.Anybody(); anybody.MayAll() || anybody.Unknown() {
 		return nil
 	}
-	u, err := users.Login(user, password)
+	u, err := users.LoginFrom(s.server.ctx, s.socket.RemoteAddr().String(), user, password)
 	switch {
 	case errors.Is(err, access.ErrBusy):
 		return wire.Error("ERR " + err.Error())
