@@ -3,7 +3,7 @@ package sentinel
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/transport/resp/internal/glob"
+	"github.com/ringraft/ringraft/internal/redis/glob"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/redis/glob"
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/transport/resp/internal/glob"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 )
 

@@ -3,8 +3,12 @@ package glob
 
 import (
 	"bytes"
+)
 
-	"github.com/ringraft/ringraft/op"
+// These are op.MaxKey and op.MaxLongKey. Package op depends on this one.
+const (
+	maxName = 4 << 10
+	maxKey  = 32 << 10
 )
 
 // Pattern is a pattern of Redis:
@@ -26,10 +30,10 @@ type Pattern struct {
 }
 
 // Compile parses a pattern for names of up to 4 KiB. Time and memory grow linearly with its length.
-func Compile(pattern []byte) *Pattern { return compile(pattern, op.MaxKey) }
+func Compile(pattern []byte) *Pattern { return compile(pattern, maxName) }
 
 // CompileForKeys is Compile for the longest keys.
-func CompileForKeys(pattern []byte) *Pattern { return compile(pattern, op.MaxLongKey) }
+func CompileForKeys(pattern []byte) *Pattern { return compile(pattern, maxKey) }
 
 func compile(pattern []byte, maxItems int) *Pattern {
 	g := &Pattern{}

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"strings"
 	"testing"
-
-	"github.com/ringraft/ringraft/op"
 )
+
+const longestPattern = 16 << 20
 
 func TestPatternsMatchAsThoseOfRedis(t *testing.T) {
 	t.Parallel()
@@ -31,15 +31,15 @@ func TestPatternsMatchAsThoseOfRedis(t *testing.T) {
 // of its bytes. Tried one place after the other, these would take years.
 func TestHostilePatternsAreCheap(t *testing.T) {
 	t.Parallel()
-	key := bytes.Repeat([]byte("a"), op.MaxKey)
+	key := bytes.Repeat([]byte("a"), maxName)
 	for _, pattern := range []string{
-		strings.Repeat("*a", op.MaxKey/2) + "b",
+		strings.Repeat("*a", maxName/2) + "b",
 		strings.Repeat("*[ab]", 1000) + "c",
-		"*[" + strings.Repeat("b-c", op.MaxValueLimit/3) + "]",
-		strings.Repeat("*", op.MaxValueLimit) + "b",
+		"*[" + strings.Repeat("b-c", longestPattern/3) + "]",
+		strings.Repeat("*", longestPattern) + "b",
 	} {
 		g := Compile([]byte(pattern))
-		if words := len(g.at); words > op.MaxKey/64+1 {
+		if words := len(g.at); words > maxName/64+1 {
 			t.Errorf("%.20q takes %d words for each byte", pattern, words)
 		}
 		for range 100 {
@@ -48,7 +48,7 @@ func TestHostilePatternsAreCheap(t *testing.T) {
 			}
 		}
 	}
-	if g := Compile([]byte(strings.Repeat("?", op.MaxKey+1) + "*")); !g.Never || g.Match(key) {
+	if g := Compile([]byte(strings.Repeat("?", maxName+1) + "*")); !g.Never || g.Match(key) {
 		t.Error("a pattern that is longer than any key may match")
 	}
 }
