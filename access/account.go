@@ -30,6 +30,13 @@ type Rights struct {
 	// Channels are names, or prefixes with a *. They count only with OwnChannels. Otherwise Grants also cover channels.
 	Channels    []string `codec:"channels,omitempty" json:"channels,omitempty"`
 	OwnChannels bool     `codec:"own_channels,omitempty" json:"own_channels,omitempty"`
+	// Patterns and ChannelPatterns are like Keys and Channels, for the other glob patterns of Redis.
+	Patterns        []Grant  `codec:"patterns,omitempty" json:"patterns,omitempty"`
+	ChannelPatterns []string `codec:"channel_patterns,omitempty" json:"channel_patterns,omitempty"`
+	// OwnDatabases limits the user to these Databases of Redis, and to that protocol. All grants then cover the names in them, without the
+	// prefix of the database. Commands such as +select|5 do the same.
+	Databases    []int `codec:"databases,omitempty" json:"databases,omitempty"`
+	OwnDatabases bool  `codec:"own_databases,omitempty" json:"own_databases,omitempty"`
 }
 
 // Grant allows a user to use keys that start with a prefix, and locks and limits whose names do.
@@ -76,7 +83,7 @@ func (a Ability) Names() (names []string) {
 
 // Bounds of accounts.
 const (
-	MaxAccounts = 1000
+	MaxAccounts = 1000 // below feature level 59; from then on, a cluster takes 10,000
 	MaxGrants   = 64
 	MaxSecrets  = 2
 	maxName     = 64   // bytes
@@ -95,19 +102,20 @@ func (a Account) Check() error {
 	case a.May&Admin != 0 && a.Limits != Limits{}:
 		return errors.New("an administrator has no limits")
 	}
-	for _, g := range slices.Concat(a.Grants, a.Keys) {
+	for _, g := range slices.Concat(a.Grants, a.Keys, a.Patterns) {
 		if len(g.Prefix) > maxPrefix {
 			return fmt.Errorf("a prefix of %d bytes is over the limit, %d", len(g.Prefix), maxPrefix)
 		}
 	}
-	return cmp.Or(a.checkRules(), a.Limits.check())
+	return cmp.Or(a.checkRules(), a.checkDatabases(), a.Limits.check())
 }
 
 // Same reports whether two accounts are equal, apart from their secrets.
 func (a Account) Same(b Account) bool {
 	return a.Name == b.Name && a.Off == b.Off && a.May == b.May && a.Limits == b.Limits && slices.Equal(a.Grants, b.Grants) &&
 		a.NoPass == b.NoPass && a.OwnChannels == b.OwnChannels && slices.Equal(a.Channels, b.Channels) && slices.Equal(a.Commands, b.Commands) &&
-		slices.Equal(a.Keys, b.Keys)
+		slices.Equal(a.Keys, b.Keys) && slices.Equal(a.Patterns, b.Patterns) && slices.Equal(a.ChannelPatterns, b.ChannelPatterns) &&
+		a.OwnDatabases == b.OwnDatabases && slices.Equal(a.Databases, b.Databases)
 }
 
 // Find returns the account with a name, or the zero Account.

@@ -32,11 +32,15 @@ type User struct {
 type rights struct {
 	Rights
 	Limits
-	all bool // everything is allowed, apart from Commands and Channels
+	all        bool // everything is allowed, apart from Commands and Channels
+	needsRedis bool // no other protocol could enforce them
 }
 
 var (
 	none = &rights{}
+	// disabled and removed users have no database, so a tenant gains nothing by the end of its rules.
+	disabled = &rights{Rights: Rights{OwnDatabases: true}}
+	removed  = &rights{Rights: Rights{OwnDatabases: true}}
 	// unknown is for everybody until the node knows the users.
 	unknown = &rights{}
 	all     = &rights{all: true}
@@ -57,7 +61,7 @@ func newUser(name string, r *rights) *User {
 func (u *User) grant(r *rights) {
 	u.clients.SetLimits(r.Memory, r.Conns)
 	u.ForRedis().rights.Store(r)
-	if len(r.Commands) > 0 {
+	if r.needsRedis {
 		r = onlyRedis
 	}
 	u.rights.Store(r)
@@ -86,23 +90,8 @@ func (u *User) May(a Ability) bool {
 	return r.all || u != nil && r != onlyRedis && r.May&a == a
 }
 
-// Reads reports whether the user may read a key.
-func (u *User) Reads(key []byte) bool {
-	return u.ReadsAll(key) || slices.ContainsFunc(u.current().Keys, func(g Grant) bool { return g.Read && g.Prefix == string(key) })
-}
-
-// ReadsAll reports whether the user may read all keys with a prefix.
-func (u *User) ReadsAll(prefix []byte) bool {
-	r := u.current()
-	return r.all || slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Read && hasPrefix(prefix, g.Prefix) })
-}
-
-// Writes reports whether the user may write a key.
-func (u *User) Writes(key []byte) bool {
-	r := u.current()
-	return r.all || slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Write && hasPrefix(key, g.Prefix) }) ||
-		slices.ContainsFunc(r.Keys, func(g Grant) bool { return g.Write && g.Prefix == string(key) })
-}
+// Removed reports whether the cluster no longer has the user. A new one with its name is somebody else.
+func (u *User) Removed() bool { return u.current() == removed }
 
 // Directory has the users of a cluster, as a node knows them. Make it with [NewDirectory]. Any goroutine may use it.
 type Directory struct {
@@ -159,7 +148,7 @@ func (d *Directory) updateLocked(old, next *Account) {
 
 func (d *Directory) removeLocked(name string) {
 	if u := d.users[name]; u != nil {
-		u.grant(none)
+		u.grant(removed)
 	}
 	delete(d.users, name) // another user of this name is somebody else
 	delete(d.keyrings, name)
@@ -168,9 +157,13 @@ func (d *Directory) removeLocked(name string) {
 func (d *Directory) rightsLocked(name string) *rights {
 	a, found := d.findLocked(name)
 	if !found || a.Off {
-		return none
+		return disabled
 	}
-	return &rights{Rights: a.Rights, Limits: a.Limits, all: a.May&Admin != 0}
+	a.Databases, a.OwnDatabases = a.databases()
+	if a.OwnDatabases {
+		a.May &^= Admin
+	}
+	return &rights{Rights: a.Rights, Limits: a.Limits, all: a.May&Admin != 0, needsRedis: len(a.Commands) > 0 || a.OwnDatabases}
 }
 
 // Has reports whether there is a user with this name.

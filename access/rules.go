@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/redis/glob"
 )
 
 // The rights that come from the rules of Redis's ACL. See docs/decisions/0093-acl-rules.md.
@@ -19,7 +21,8 @@ const (
 
 // HasRules reports whether the account has something that only these rules can say.
 func (a Account) HasRules() bool {
-	return a.NoPass || a.OwnChannels || len(a.Channels) > 0 || len(a.Commands) > 0 || len(a.Keys) > 0
+	return a.NoPass || a.OwnChannels || len(a.Channels) > 0 || len(a.Commands) > 0 || len(a.Keys) > 0 ||
+		len(a.Patterns) > 0 || len(a.ChannelPatterns) > 0 || a.OwnDatabases
 }
 
 func (a Account) checkRules() error {
@@ -32,7 +35,9 @@ func (a Account) checkRules() error {
 		return errors.New("a single key must not be empty")
 	case len(a.Channels) > MaxGrants:
 		return fmt.Errorf("%d channels are over the limit, %d", len(a.Channels), MaxGrants)
-	case slices.ContainsFunc(a.Channels, func(channel string) bool { return len(channel) > maxChannel }):
+	case len(a.Patterns) > MaxGrants || len(a.ChannelPatterns) > MaxGrants:
+		return fmt.Errorf("the patterns are over the limit, %d for keys and as many for channels", MaxGrants)
+	case slices.ContainsFunc(slices.Concat(a.Channels, a.ChannelPatterns), func(channel string) bool { return len(channel) > maxChannel }):
 		return fmt.Errorf("a channel is over the limit, %d bytes", maxChannel)
 	}
 	for _, rule := range a.Commands {
@@ -54,23 +59,47 @@ func (u *User) OnlyRedis() bool { return u.current() == onlyRedis }
 func (u *User) Commands() []string { return u.current().Commands }
 
 // Publishes reports whether the user may send to a channel.
-func (u *User) Publishes(channel []byte) bool { return u.hasChannel(channel, true, u.Writes) }
+func (u *User) Publishes(channel []byte) bool { return u.hasChannel(channel, writing) }
 
 // Subscribes reports whether the user may listen to a channel.
-func (u *User) Subscribes(channel []byte) bool { return u.hasChannel(channel, true, u.Reads) }
+func (u *User) Subscribes(channel []byte) bool { return u.hasChannel(channel, reading) }
 
 // SubscribesAll reports whether the user may listen to all channels with a prefix.
-func (u *User) SubscribesAll(prefix []byte) bool { return u.hasChannel(prefix, false, u.ReadsAll) }
-
-func (u *User) hasChannel(name []byte, whole bool, granted func([]byte) bool) bool {
+func (u *User) SubscribesAll(prefix []byte) bool {
 	r := u.current()
-	if !r.OwnChannels {
-		return granted(name)
+	switch {
+	case !r.hasDatabaseOf(prefix):
+		return false
+	case !r.OwnChannels:
+		return r.grantsPrefix(prefix, reading)
 	}
-	return slices.ContainsFunc(r.Channels, func(pattern string) bool {
-		prefix, open := strings.CutSuffix(pattern, "*")
-		return open && hasPrefix(name, prefix) || whole && string(name) == pattern
-	})
+	return slices.ContainsFunc(r.Channels, func(pattern string) bool { return coversPrefix(pattern, prefix) })
+}
+
+// SubscribesPattern reports whether the user may listen to a pattern. It must be one of the user's own, or lie under one of its prefixes.
+// See also [User.SkipsChannel].
+func (u *User) SubscribesPattern(pattern []byte) bool {
+	r := u.current()
+	isOwn := slices.Contains(r.ChannelPatterns, string(pattern)) || slices.Contains(r.Channels, string(pattern))
+	return r.OwnChannels && isOwn || u.SubscribesAll(glob.LiteralPrefix(pattern))
+}
+
+func (u *User) hasChannel(name []byte, how use) bool {
+	r := u.current()
+	return r.hasDatabaseOf(name) && r.grantsChannel(name, how)
+}
+
+func (r *rights) grantsChannel(name []byte, how use) bool {
+	if !r.OwnChannels {
+		return r.grantsName(name, how)
+	}
+	return slices.ContainsFunc(r.Channels, func(pattern string) bool { return string(name) == pattern || coversPrefix(pattern, name) }) ||
+		slices.ContainsFunc(r.ChannelPatterns, func(pattern string) bool { return glob.Matches(pattern, name) })
+}
+
+func coversPrefix(channel string, prefix []byte) bool {
+	start, open := strings.CutSuffix(channel, "*")
+	return open && hasPrefix(prefix, start)
 }
 
 // WithoutSecret returns the user with a name if that needs no secret, or else Anybody.

@@ -278,6 +278,8 @@ func TakeSpread(res *Result) bool {
 type SetUser struct {
 	Account        access.Account
 	Revoke, Remove bool
+	// Drop has the hashes of single secrets that end first. It needs feature level [Tenants].
+	Drop [][]byte
 }
 
 // ChangeUser is SetUser, unless somebody else has changed the user. Then the result is Unmet, and nothing changes. Secrets are not compared.
@@ -303,6 +305,9 @@ func (o SetUser) Check(l Limits) *Error {
 	if err := o.Account.Check(); err != nil {
 		return Invalid("user", "%v", err)
 	}
+	if len(o.Drop) > 0 || len(o.Account.Patterns) > 0 || len(o.Account.ChannelPatterns) > 0 || o.Account.LimitsDatabases() {
+		return l.takes(&Spec{Name: "an ACL rule with a pattern, a database or a password to remove", Since: Tenants})
+	}
 	if len(o.Account.Keys) > 0 {
 		return l.takes(&Spec{Name: "an ACL rule for a single key", Since: Transfers})
 	}
@@ -316,10 +321,11 @@ func (o SetUser) Check(l Limits) *Error {
 type userDocument struct {
 	access.Account
 	Verifiers [][]byte `codec:"verifiers,omitempty"` // one for each secret. An encoded account never has them, so they reach no disk
+	Drop      [][]byte `codec:"drop,omitempty"`
 }
 
 func (o SetUser) AppendTo(b []byte) []byte {
-	doc := userDocument{Account: o.Account}
+	doc := userDocument{Account: o.Account, Drop: o.Drop}
 	if slices.ContainsFunc(o.Account.Secrets, func(s access.Secret) bool { return len(s.Verifier) > 0 }) {
 		for _, s := range o.Account.Secrets {
 			doc.Verifiers = append(doc.Verifiers, s.Verifier)
@@ -332,7 +338,7 @@ func (r *reader) setUser() Op {
 	for i := range min(len(doc.Secrets), len(doc.Verifiers)) {
 		doc.Secrets[i].Verifier = append([]byte(nil), doc.Verifiers[i]...)
 	}
-	return SetUser{Account: doc.Account, Revoke: r.bool("revoke"), Remove: r.bool("remove")}
+	return SetUser{Account: doc.Account, Drop: append([][]byte(nil), doc.Drop...), Revoke: r.bool("revoke"), Remove: r.bool("remove")}
 }
 
 func (r *reader) user(field string) (a userDocument) {

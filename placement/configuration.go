@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -39,7 +40,7 @@ func (m Map) Configuration() Configuration {
 
 // Check returns why a configuration from a file is not valid, or nil.
 func (c Configuration) Check() error {
-	_, _, err := Map{}.WithPrivate(c.Private, 0)
+	_, _, err := Map{FeatureLevel: compat.Newest}.WithPrivate(c.Private, 0)
 	return cmp.Or(c.Settings.check(), rule.CheckAll(c.Rules), err)
 }
 
@@ -78,19 +79,29 @@ func (m Map) WithPrivate(p Private, now int64) (next Map, added Private, err err
 	return next, added, nil
 }
 
-// withMissingUsers adds administrators first, since a cluster with users needs one.
+// withMissingUsers lists administrators first. Of two users with one name, it takes the one that comes first there.
 func (m Map) withMissingUsers(users []access.Account) (next Map, added []access.Account, err error) {
+	next = m
+	next.Users = slices.Clone(m.Users)
+	taken := map[string]bool{}
 	for _, administers := range []bool{true, false} {
 		for _, a := range users {
-			if _, known := m.findUser(a.Name); known || a.Administers() != administers {
+			if _, known := m.findUser(a.Name); known || taken[a.Name] || a.Administers() != administers {
 				continue
 			}
-			if m, err = m.WithUser(a, false); err != nil {
-				return m, nil, err
+			if err := a.Check(); err != nil {
+				return m, nil, refuse("user", "%v", err)
 			}
+			taken[a.Name] = true
+			next.Users = append(next.Users, a)
 			a.Secrets = nil
 			added = append(added, a)
 		}
 	}
-	return m, added, nil
+	if len(added) == 0 {
+		return m, nil, nil
+	}
+	slices.SortFunc(next.Users, func(a, b access.Account) int { return cmp.Compare(a.Name, b.Name) })
+	next, err = next.withUsers()
+	return next, added, cmp.Or(err, m.CheckUsers(next.Users))
 }

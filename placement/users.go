@@ -5,7 +5,54 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 )
+
+const (
+	maxUsers = 10_000
+	// maxUserBytes keeps the users within a backup's op.MaxConfig. It applies beyond access.MaxAccounts, where earlier releases ended.
+	maxUserBytes = 6 << 20
+)
+
+// CheckUsers returns why the cluster has no room for these users in place of its own, or nil.
+func (m Map) CheckUsers(users []access.Account) error {
+	switch {
+	case len(users) <= access.MaxAccounts:
+		return nil
+	case !compat.At(m.FeatureLevel).Tenants:
+		return refuse("users", "are %d already, the limit", access.MaxAccounts)
+	case len(users) > maxUsers:
+		return refuse("users", "would be %d; the limit is %d", len(users), maxUsers)
+	}
+	size := 0
+	for i := range users {
+		size += accountBytes(&users[i])
+	}
+	if size > maxUserBytes {
+		return refuse("users", "would take over %d MiB; remove some, or shorten their rules", maxUserBytes>>20)
+	}
+	return nil
+}
+
+// accountBytes is at least the size of an encoded account. It decides what an entry does, so it must not change.
+func accountBytes(a *access.Account) int {
+	const fieldNames, perSecret, perGrant, perWord = 220, 20, 24, 3
+	size := fieldNames + len(a.Name) + perWord*len(a.Databases)
+	for _, s := range a.Secrets {
+		size += perSecret + len(s.Hash) + len(s.Salt)
+	}
+	for _, grants := range [][]access.Grant{a.Grants, a.Keys, a.Patterns} {
+		for _, g := range grants {
+			size += perGrant + len(g.Prefix)
+		}
+	}
+	for _, words := range [][]string{a.Commands, a.Channels, a.ChannelPatterns} {
+		for _, word := range words {
+			size += perWord + len(word)
+		}
+	}
+	return size
+}
 
 // WithUser adds a user, or changes the one with this name. The user keeps the newest secrets of those before, unless they are
 // revoked. If the cluster has users, one of them is always an administrator.
@@ -18,10 +65,11 @@ func (m Map) WithUser(a access.Account, revoke bool) (Map, error) {
 		all := slices.Concat(m.Users[i].Secrets, a.Secrets)
 		a.Secrets = all[max(len(all)-access.MaxSecrets, 0):]
 	}
-	if !found && len(m.Users) >= access.MaxAccounts {
-		return m, refuse("users", "are %d already, the limit", len(m.Users))
+	users := put(m.Users, i, found, a)
+	if err := m.CheckUsers(users); err != nil {
+		return m, err
 	}
-	m.Users = put(m.Users, i, found, a)
+	m.Users = users
 	return m.withUsers()
 }
 

@@ -30,7 +30,8 @@ type Plan struct {
 
 // Front is what the directives change in the node's port for Redis clients.
 type Front struct {
-	Dump Dump
+	Dump    Dump
+	ACLFile ACLFile // nil without the directive aclfile
 	// Renamed has the new names of commands, or "" for those that clients cannot use. All are in lower case.
 	Renamed map[string]string
 	// MinReplicas is how many other nodes must be reachable for a write.
@@ -46,6 +47,24 @@ type Dump interface {
 	SetAtStop(bool)
 	// Settings returns its directives, for CONFIG GET.
 	Settings() map[string]string
+}
+
+// LockedAdmin is an administrator without a password, so nobody can log in with it. A cluster needs an administrator, and Redis does not.
+const LockedAdmin = "ringraft-locked"
+
+// ACLFile is the file that ACL LOAD reads. Any goroutine may use it once the Steps are done. The methods take the cluster's users.
+type ACLFile interface {
+	// Load reads the file, and calls replace. That must leave the cluster with only the loaded and the kept users.
+	Load(accounts []access.Account, replace func(loaded []User, kept []access.Account) error) error
+	// Save keeps later loads from undoing the changes so far.
+	Save(accounts []access.Account) error
+}
+
+// User is a line of an ACLFile.
+type User struct {
+	Name  string
+	Rules []string // of ACL SETUSER
+	Place string   // for errors
 }
 
 // Steps change the cluster. One goroutine calls them, in this order. An error stops the node.

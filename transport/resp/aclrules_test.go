@@ -58,7 +58,7 @@ func TestRulesAreEnforced(t *testing.T) {
 			}
 		}
 	}
-	for _, rule := range []string{"-flushal", "-config|sett", "+@nothing", "+", "&a*b", "#abc", "(+get)"} {
+	for _, rule := range []string{"-flushal", "-config|sett", "+@nothing", "+", "db=", "db=1,", "db=-1", "db=1024", "+select|x", "-select|1", "#abc", "(+get)"} {
 		admin.wantPrefix("ACL SETUSER u "+rule, "-ERR Error in ACL SETUSER modifier")
 	}
 	admin.wantPrefix("ACL SETUSER ops -get", "-ERR") // the command line would have no administrator
@@ -85,4 +85,33 @@ func TestChangedRulesReachOpenConnections(t *testing.T) {
 	c.wantPrefix("PING", "-NOAUTH")
 	c.wantPrefix("AUTH other", "-WRONGPASS")
 	c.want("AUTH pass", "+OK")
+}
+
+func TestPatternsAndPasswordsFollowRedis(t *testing.T) {
+	t.Parallel()
+	ours, _ := withAdministrator(t)
+	theirs := dialOracle(t)
+	compare := func(lines ...string) {
+		t.Helper()
+		for _, line := range lines {
+			ours.want(line, theirs.do(line))
+		}
+	}
+	for _, pattern := range []string{"*:x", "a?", "[a-c]*x", "[^a]*", `a\*`, "*a*b*", "a[", "ab", "**"} {
+		compare("ACL SETUSER u reset resetchannels +@all %R~"+pattern+" &"+pattern, "ACL GETUSER u")
+		for _, name := range []string{"a", "ab", "a*", "b:x", "a:x:b", "a[", pattern} {
+			compare("ACL DRYRUN u GET "+name, "ACL DRYRUN u SET "+name+" v", "ACL DRYRUN u PUBLISH "+name+" m", "ACL DRYRUN u PSUBSCRIBE "+name)
+		}
+	}
+	compare("ACL SETUSER u -config", "ACL DRYRUN u CONFIG GET x", "ACL DRYRUN nobody GET k", "ACL DRYRUN u nonsense", "ACL DRYRUN u GET",
+		"ACL LOAD", "ACL GENPASS 0", "ACL GENPASS x", "ACL SETUSER u nonsense", "ACL SETUSER u reset on ~* &* +@all")
+	for _, line := range []string{"ACL GENPASS", "ACL GENPASS 5"} {
+		if got, want := ours.do(line), theirs.do(line); len(got) != len(want) {
+			t.Errorf("%s: %s, want the length of %s", line, got, want)
+		}
+	}
+	hashes := strings.NewReplacer("A", fmt.Sprintf("%x", sha256.Sum256([]byte("a"))), "B", fmt.Sprintf("%x", sha256.Sum256([]byte("b"))))
+	for _, rules := range []string{"#A #B", "#B", "<a", "<a", "!A", "!abc", ">a <a", "!B #A", "<a #A", "<a <a", "resetpass <a"} {
+		compare("ACL SETUSER u "+hashes.Replace(rules), "AUTH u a", "AUTH u b")
+	}
 }

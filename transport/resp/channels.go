@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/redis/glob"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
@@ -38,12 +37,12 @@ func channelCommands() []row {
 	return list
 }
 
-// maySubscribe returns the check of a user's rights. A pattern needs the right for all channels that it can match.
+// maySubscribe returns the check of a user's rights.
 func maySubscribe(kind pubsub.TopicKind) func(*access.User, [][]byte) bool {
 	return func(u *access.User, names [][]byte) bool {
 		return !slices.ContainsFunc(names, func(name []byte) bool {
 			if kind == pubsub.PatternTopic {
-				return !u.SubscribesAll(glob.LiteralPrefix(name))
+				return !u.SubscribesPattern(name)
 			}
 			return !u.Subscribes(name)
 		})

@@ -151,6 +151,9 @@ func (c *conn) admit(q command.Request, args [][]byte) error {
 	}
 	if err := c.admitCommand(q); err != nil {
 		c.logDenial("command", q.Name, err)
+		if err == errUserRemoved { // a pool must connect again, since the name may belong to a new user
+			c.session.Closing = true
+		}
 		return err
 	}
 	if err := c.server.checkReplicas(q); err != nil {

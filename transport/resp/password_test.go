@@ -1,6 +1,8 @@
 package resp
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -31,6 +33,11 @@ func TestConfigSetChangesThePassword(t *testing.T) {
 	}
 	dial(t, addr).want("AUTH hunter3", "+OK")
 	dial(t, addr).wantPrefix("AUTH hunter2", "-WRONGPASS")
+	c.want("ACL SETUSER default >short <hunter3", "+OK")
+	dial(t, addr).wantPrefix("AUTH hunter3", "-WRONGPASS")
+	dial(t, addr).want("AUTH short", "+OK")
+	c.want(fmt.Sprintf("ACL SETUSER default !%x", sha256.Sum256([]byte("short"))), "+OK")
+	dial(t, addr).wantPrefix("AUTH short", "-WRONGPASS")
 	c.want("CONFIG SET requirepass ", "+OK")
 	dial(t, addr).want("GET k", "nil")
 }

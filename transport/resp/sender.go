@@ -40,7 +40,7 @@ func (s sender) Serve(q command.Request, r *wire.Reply) error {
 }
 
 func (s sender) Admits(cmd *command.Spec) bool {
-	return s.conn.admitCommand(command.Request{Spec: cmd}) == nil
+	return s.conn.admitCommand(command.Request{Spec: cmd, DB: s.conn.session.DB()}) == nil
 }
 
 func (s sender) ServesReads(key []byte) bool { return s.conn.router.servesReads(key) }

@@ -17,6 +17,7 @@ import (
 const (
 	errNoAuth       = wire.Error("NOAUTH Authentication required.")
 	errWrongPass    = wire.Error("WRONGPASS invalid username-password pair or user is disabled.")
+	errUserRemoved  = wire.Error("NOPERM the user of this connection was removed")
 	errUsersUnknown = wire.Error("LOADING this node does not know the users of the cluster yet")
 )
 
@@ -50,6 +51,8 @@ func (c *conn) authorize(q command.Request) error {
 	switch {
 	case q.Has(command.NoAuth):
 		return nil
+	case u.Removed():
+		return errUserRemoved
 	case q.Has(command.Script|command.ForScripts) && u.Name() != "" && !u.May(access.Script):
 		return wire.NoPermission(access.Script)
 	case u.Unknown() && !needsRights(q):

@@ -3,6 +3,7 @@ package glob
 
 import (
 	"bytes"
+	"strings"
 )
 
 // These are op.MaxKey and op.MaxLongKey. Package op depends on this one.
@@ -88,6 +89,36 @@ func (g *Pattern) Match(s []byte) bool {
 	return g.at[g.n/64]>>(g.n%64)&1 == 1
 }
 
+// Matches is Match without a compiled pattern. It needs no memory, but up to len(pattern) steps per byte, so it is not for the patterns of
+// any client.
+func Matches(pattern string, s []byte) bool {
+	p, i := 0, 0
+	afterStar, starEnd := -1, 0 // the last star takes s up to starEnd
+	for i < len(s) {
+		if p < len(pattern) && pattern[p] == '*' {
+			p++
+			afterStar = p
+			starEnd = i
+			continue
+		}
+		if p < len(pattern) {
+			item, size := parseItem(pattern[p:])
+			if item.has(s[i]) {
+				p += size
+				i++
+				continue
+			}
+		}
+		if afterStar < 0 {
+			return false
+		}
+		starEnd++
+		p = afterStar
+		i = starEnd
+	}
+	return strings.TrimLeft(pattern[p:], "*") == ""
+}
+
 // byteSet is a set of bytes.
 type byteSet [4]uint64
 
@@ -102,7 +133,7 @@ func (s *byteSet) add(low, high byte) {
 func (s *byteSet) has(b byte) bool { return s[b/64]>>(b%64)&1 == 1 }
 
 // parseItem returns the bytes that match the first item of a pattern, and the item's length.
-func parseItem(pattern []byte) (set byteSet, n int) {
+func parseItem[Text string | []byte](pattern Text) (set byteSet, n int) {
 	switch {
 	case pattern[0] == '?':
 		set.add(0, 255)
@@ -118,7 +149,7 @@ func parseItem(pattern []byte) (set byteSet, n int) {
 }
 
 // parseByteSet parses a set in brackets. Without a closing bracket, the set ends with the pattern.
-func parseByteSet(pattern []byte) (set byteSet, n int) {
+func parseByteSet[Text string | []byte](pattern Text) (set byteSet, n int) {
 	n = 1
 	inverse := len(pattern) > n && pattern[n] == '^'
 	if inverse {

@@ -24,6 +24,9 @@ func TestPatternsMatchAsThoseOfRedis(t *testing.T) {
 		if got := Compile([]byte(tc.pattern)).Match([]byte(tc.s)); got != tc.want {
 			t.Errorf("glob(%q, %.20q) = %v, want %v", tc.pattern, tc.s, got, tc.want)
 		}
+		if got := Matches(tc.pattern, []byte(tc.s)); got != tc.want {
+			t.Errorf("Matches(%q, %.20q) = %v, want %v", tc.pattern, tc.s, got, tc.want)
+		}
 	}
 }
 
@@ -62,7 +65,7 @@ func FuzzGlob(f *testing.F) {
 		if len(pattern) > 100 || len(s) > 1000 {
 			return
 		}
-		if got, want := Compile([]byte(pattern)).Match([]byte(s)), tried([]byte(pattern), []byte(s)); got != want {
+		if got, want := Compile([]byte(pattern)).Match([]byte(s)), tried([]byte(pattern), []byte(s)); got != want || Matches(pattern, []byte(s)) != want {
 			t.Errorf("%q and %q: %v, want %v", pattern, s, got, want)
 		}
 	})

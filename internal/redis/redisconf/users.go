@@ -21,6 +21,8 @@ type User struct {
 	Name  string
 	Rules []string // they begin with reset, and have hashes in place of passwords
 	Place string   // for errors
+	// ShortPassword says that a password deserves a warning.
+	ShortPassword bool
 }
 
 // acl has the directives about users.
@@ -53,14 +55,16 @@ func indexOf(users []User, name string) int {
 // Users returns the users that the configuration names. password applies if there is no requirepass, and may be "".
 func (c *Config) Users(password string) ([]User, error) {
 	var users []User
+	places := map[string]string{}
 	for _, d := range c.acl.users {
 		user, err := c.acl.userOf(d)
 		if err != nil {
 			return nil, d.wrap(err)
 		}
-		if i := indexOf(users, user.Name); i >= 0 {
-			return nil, d.wrap(fmt.Errorf("%s has the same user; keep one", users[i].Place))
+		if place, taken := places[user.Name]; taken {
+			return nil, d.wrap(fmt.Errorf("%s has the same user; keep one", place))
 		}
+		places[user.Name] = user.Place
 		users = append(users, user)
 	}
 	return c.withPassword(users, cmp.Or(c.acl.password, password))
@@ -78,6 +82,7 @@ func (c *Config) withPassword(users []User, password string) ([]User, error) {
 	if i < 0 {
 		user := OpenUser()
 		user.Rules = append(user.Rules, hash)
+		user.ShortPassword = len(password) < access.MinPassword
 		user.Place = cmp.Or(c.places["requirepass"], "requirepass")
 		return append(users, user), nil
 	}
@@ -102,6 +107,9 @@ func (a *acl) userOf(d directive) (User, error) {
 				return User{}, err
 			}
 			user.Rules = append(user.Rules, hash)
+			user.ShortPassword = user.ShortPassword || len(rule[1:]) < access.MinPassword
+		case strings.HasPrefix(rule, "<"):
+			user.Rules = append(user.Rules, fmt.Sprintf("!%x", sha256.Sum256([]byte(rule[1:]))))
 		case strings.EqualFold(rule, "reset"):
 			user.Rules = user.Rules[:2]
 		default:
@@ -141,9 +149,25 @@ func loginOf(rules []string) login {
 		case strings.HasPrefix(rule, "#"):
 			l.noPass = false
 			l.hashes = append(l.hashes, rule)
+		case strings.HasPrefix(rule, "!"):
+			l.hashes = slices.DeleteFunc(l.hashes, func(hash string) bool { return hash[1:] == rule[1:] })
 		}
 	}
 	return l
+}
+
+// HasACLFile reports whether the users come from the directive aclfile.
+func (c *Config) HasACLFile() bool { return c.acl.file != "" }
+
+// ReloadUsers is Users with the present content of that file. The process must have changed to Dir.
+func (c *Config) ReloadUsers(password string) ([]User, error) {
+	now := *c
+	now.Dir = "."
+	now.acl.users = nil
+	if err := now.readACLFile(); err != nil {
+		return nil, err
+	}
+	return now.Users(password)
 }
 
 func (c *Config) readACLFile() error {

@@ -98,6 +98,8 @@ func (d *dumpFile) install(unfinished string) error {
 	if err != nil {
 		return err
 	}
+	d.state.mu.Lock()
+	defer d.state.mu.Unlock()
 	known := d.state.Known
 	known.Fingerprints = append(known.Fingerprints, written)
 	if err := d.state.save(); err != nil {

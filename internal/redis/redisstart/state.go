@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 )
 
@@ -26,6 +27,8 @@ type state struct {
 	// Users has a digest of each user's rules in the last configuration, and Settings has its values.
 	Users    directives `json:"user_digests,omitempty"`
 	Settings directives `json:"setting_values,omitempty"`
+	// SavedUsers has a digest of each account at the last ACL SAVE, and "" for a user of the configuration that was deleted.
+	SavedUsers directives `json:"saved_users,omitempty"`
 	// Release 1.2 knows only the names, and has UsersDigest once it has applied all users.
 	UserNames    []string `json:"users,omitempty"`
 	SettingNames []string `json:"settings,omitempty"`
@@ -33,6 +36,7 @@ type state struct {
 
 	dir    string
 	onDisk []byte
+	mu     sync.Mutex // held for a change once the node serves clients
 }
 
 // IsNew reports whether no node has used a data directory.

@@ -82,6 +82,11 @@ func New(cfg Config) (*Steps, error) {
 // Dump returns the file that SAVE writes. It must not be used before Prepare has returned.
 func (s *Steps) Dump() startup.Dump { return s.dump }
 
+// ACLFile returns the file whose users read returns. It must not be used before Prepare has returned.
+func (s *Steps) ACLFile(read func() ([]redisconf.User, error)) startup.ACLFile {
+	return &aclFile{read: read, state: s.state}
+}
+
 // Loads implements [startup.Steps].
 func (s *Steps) Loads() bool { return s.loader.state.Loading != "" }
 

@@ -17,9 +17,6 @@ import (
 	"github.com/ringraft/ringraft/internal/startup"
 )
 
-// lockedAdmin is an administrator without a password, so nobody can log in with it. A cluster needs an administrator, and Redis does not.
-const lockedAdmin = "ringraft-locked"
-
 var errBadRule = errors.New("a rule is not supported")
 
 // userSync gives the cluster the users that were edited in the configuration. All others stay as they are.
@@ -32,9 +29,11 @@ type userSync struct {
 // UsersMatch implements [startup.Steps].
 func (s *userSync) UsersMatch(accounts []access.Account) bool { return len(s.due(accounts)) == 0 }
 
-func (s *userSync) given() directives {
+func (s *userSync) given() directives { return ruleDigests(s.users) }
+
+func ruleDigests(users []redisconf.User) directives {
 	digests := directives{}
-	for _, user := range s.users {
+	for _, user := range users {
 		digests[user.Name] = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", user.Rules)))
 	}
 	return digests
@@ -132,7 +131,7 @@ func (s *userSync) removeFormer(ctx context.Context, node startup.Node, due []st
 			return err
 		}
 	}
-	err := run(ctx, node, "ACL", "DELUSER", lockedAdmin)
+	err := run(ctx, node, "ACL", "DELUSER", startup.LockedAdmin)
 	if needsAdministrator(err) {
 		return nil
 	}
@@ -156,14 +155,14 @@ func setUser(ctx context.Context, node startup.Node, user redisconf.User) error 
 	return fmt.Errorf("%w: %s", errBadRule, parts[len(parts)-1])
 }
 
-// changeACL adds lockedAdmin if the change needs it. Another starting node may delete that user in between.
+// changeACL adds startup.LockedAdmin if the change needs it. Another starting node may delete that user in between.
 func changeACL(ctx context.Context, node startup.Node, args ...any) error {
 	for try := 1; ; try++ {
 		err := run(ctx, node, "ACL", args...)
 		if !needsAdministrator(err) || try == maxTries {
 			return err
 		}
-		if err := run(ctx, node, "ACL", "SETUSER", lockedAdmin, "reset", "on", "~*", "&*", "+@all"); err != nil {
+		if err := run(ctx, node, "ACL", "SETUSER", startup.LockedAdmin, "reset", "on", "~*", "&*", "+@all"); err != nil {
 			return err
 		}
 	}

@@ -62,7 +62,7 @@ func Operations() []op.Op {
 		op.Restore{ID: 1 << 40, Done: true, Blank: true}, op.Suspend{OnSlot: 4095, Restore: 9, Blank: true}, op.EndRestore{Restore: 9, Done: true}, op.EndRestore{Restore: 9, FreshIDs: true},
 		op.Refill{Restore: 9, Adopt: op.Adopt{OnSlot: 7}}, op.ListUsers{}, op.HotKeys{}, op.Pin{Key: key, End: true}, op.Login{Name: "app", Secret: "s"},
 		op.Invite{Node: "n4", ID: bytes.Repeat([]byte{3}, op.InvitationID), Sealed: value, TTL: 60_000}, op.Accept{ID: bytes.Repeat([]byte{3}, op.InvitationID)}, op.Revoke{Serial: "12ab", Ends: 1 << 41},
-		op.SetUser{Account: access.Account{Name: "app", Secrets: []access.Secret{{Hash: value}}, Rights: access.Rights{Grants: []access.Grant{{Prefix: "app:", Write: true}}, May: access.Scan}}, Revoke: true, Remove: true},
+		op.SetUser{Account: access.Account{Name: "app", Secrets: []access.Secret{{Hash: value, Verifier: value}}, Rights: access.Rights{Grants: []access.Grant{{Prefix: "app:", Write: true}}, May: access.Scan}}, Revoke: true, Remove: true},
 		op.ChangeUser{SetUser: op.SetUser{Account: access.Account{Name: "app"}}, Before: access.Account{Name: "app", Off: true}},
 		op.Inherit{After: 1 << 40, Index: 1<<40 + 2, Entry: value}, op.Split{Change: 9, Child: 5, Slots: []op.SlotRun{{First: 0, Last: 7}, {First: 9, Last: 4095}}}, op.EndSplit{Change: 9, Gone: true},
 		op.Txn{Then: []op.Op{op.Get{Key: key}}, ID: TxnID(3)}, op.GetTxn{ID: TxnID(4), Home: 4095},

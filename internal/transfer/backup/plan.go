@@ -160,9 +160,13 @@ func (p *Plan) AddRules() (err error) {
 // AddUsers adds the users that the cluster lacks, the revoked certificates and the pinned keys. own are the cluster's users, and serial is
 // that of the restoring client's certificate.
 func (p *Plan) AddUsers(own []access.Account, serial string) error {
+	taken := map[string]bool{}
+	for _, a := range own {
+		taken[a.Name] = true
+	}
 	for _, a := range p.backup.Private.Users {
 		switch {
-		case access.Find(own, a.Name).Name != "":
+		case taken[a.Name]:
 			p.note("the cluster keeps its user %q, with its own rights and secrets", a.Name)
 		case a.NoPass && !a.Off && len(own) > 0:
 			p.note("the user %q is not restored: it needs no password, and would open the cluster", a.Name)
@@ -178,8 +182,9 @@ func (p *Plan) AddUsers(own []access.Account, serial string) error {
 		p.Private.Revoked = append(p.Private.Revoked, c)
 	}
 	p.Private.Pinned = p.backup.Private.Pinned
-	if n := len(own) + len(p.Private.Users); n > access.MaxAccounts {
-		return fmt.Errorf("the cluster would have %d users, and the limit is %d", n, access.MaxAccounts)
+	all := slices.Concat(own, p.Private.Users)
+	if err := p.next.CheckUsers(all); err != nil {
+		return fmt.Errorf("the cluster would have %d users: %w", len(all), err)
 	}
 	if p.hasPrivate() && !compat.At(p.next.FeatureLevel).Routine {
 		return errors.New("that needs a newer feature level: update all nodes, then run ringraft cluster upgrade")

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -70,15 +71,25 @@ func (a *Server) reaches(node string) bool { return node == a.Self || a.Peers.Re
 // awaitMapAt waits until a node has the map of an epoch or a newer one, or is unreachable.
 func (a *Server) awaitMapAt(ctx context.Context, node string, epoch uint64) {
 	for try := 0; a.reaches(node); try++ {
-		var newer []byte
-		err := a.Peers.AskAny(ctx, node, peercall.Map, epoch-1, &newer)
-		if err == nil && len(newer) > 0 {
+		if a.hasMap(ctx, node, epoch) {
 			return
 		}
 		if err := timing.Retries.Pause(ctx, try); err != nil {
 			return
 		}
 	}
+}
+
+// hasMap asks a node whether it has the map of an epoch, or a newer one. Older releases can only answer with the whole map.
+func (a *Server) hasMap(ctx context.Context, node string, epoch uint64) bool {
+	if !compat.At(a.Map().FeatureLevel).Tenants {
+		var newer []byte
+		err := a.Peers.AskAny(ctx, node, peercall.Map, epoch-1, &newer)
+		return err == nil && len(newer) > 0
+	}
+	var known uint64
+	err := a.Peers.AskAny(ctx, node, peercall.Epoch, struct{}{}, &known)
+	return err == nil && known >= epoch
 }
 
 // awaitMapAtFastNodes waits for this node and a majority, and then for the others unless they are slow.

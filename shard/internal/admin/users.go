@@ -38,7 +38,7 @@ func (a *Server) accept(ctx context.Context, o op.Accept) op.Result {
 
 // setUser changes a user. before is what the user must be like, or nil; see op.ChangeUser.
 func (a *Server) setUser(ctx context.Context, o op.SetUser, before *access.Account) op.Result {
-	c := meta.Command{User: &o.Account, Revoke: o.Revoke, UserBefore: before}
+	c := meta.Command{User: &o.Account, Revoke: o.Revoke, DropSecrets: o.Drop, UserBefore: before}
 	if o.Remove {
 		c = meta.Command{LoseUser: o.Account.Name, UserBefore: before}
 	}
@@ -65,7 +65,7 @@ func (a *Server) onlyGrants(o op.SetUser, before *access.Account) bool {
 	case before.Name == "" || before.Off:
 		return true
 	}
-	return !o.Revoke && len(o.Account.Secrets) == 0 && keepsRights(o.Account, *before)
+	return !o.Revoke && len(o.Drop) == 0 && len(o.Account.Secrets) == 0 && keepsRights(o.Account, *before)
 }
 
 // keepsRights reports whether an account has all grants and abilities of an older one, and differs in nothing else.
@@ -94,8 +94,8 @@ func (a *Server) restorePrivate(ctx context.Context, o op.RestorePrivate) op.Res
 		return op.Fail(meta.Refusal(err))
 	}
 	for _, account := range private.Users {
-		if len(account.Keys) > 0 && !compat.At(a.Map().FeatureLevel).Transfers { // older nodes would drop them
-			return op.Fail(op.Invalid("user", "an ACL rule for a single key needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers))
+		if err := (op.SetUser{Account: account}).Check(a.Map().Limits()); err != nil { // older nodes would drop newer rules
+			return op.Fail(err)
 		}
 	}
 	res := a.changeEverywhere(ctx, meta.Command{Private: &private})

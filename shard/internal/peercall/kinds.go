@@ -27,6 +27,7 @@ const (
 	Log           Kind = 45 // the id of a group → consensus.LogStatus
 	Snapshot      Kind = 46 // a consensus.SnapshotCall → consensus.SnapshotAnswer
 	Verifiers     Kind = 50 // a login.Message → a login.Entry for each verifier that the sender may lack
+	Epoch         Kind = 51 // nothing → the epoch of the cluster map
 
 	// These and Confirm consist of claims: a group and a term each. The number of the sender's quiet
 	// connection to this node can follow. All numbers have eight bytes.

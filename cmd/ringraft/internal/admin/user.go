@@ -205,6 +205,12 @@ func listUsers(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		if len(u.Keys) > 0 {
 			u.May = append(u.May, fmt.Sprintf(" and %d single keys", len(u.Keys)))
 		}
+		if len(u.Patterns) > 0 {
+			u.May = append(u.May, fmt.Sprintf(" and %d patterns", len(u.Patterns)))
+		}
+		if u.OwnDatabases {
+			u.May = append(u.May, fmt.Sprint(" in the databases ", u.Databases))
+		}
 		reads, writes := prefixes(u.Grants, func(g access.Grant) bool { return g.Read }), prefixes(u.Grants, func(g access.Grant) bool { return g.Write })
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", name, strings.Join(u.May, ","), reads, writes, limitsText(u.Limits))
 	}

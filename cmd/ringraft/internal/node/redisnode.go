@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/login"
 	"github.com/ringraft/ringraft/internal/redis/redisconf"
 	"github.com/ringraft/ringraft/internal/redis/redisstart"
 	"github.com/ringraft/ringraft/internal/startup"
@@ -33,7 +34,8 @@ func (n *redisNode) configure() error {
 	if err != nil {
 		return console.Usagef("%w", err)
 	}
-	n.plan.AllowRemote = redisconf.NeedLogin(users) || !n.conf.ProtectedMode || n.cfg.Insecure && !n.conf.Has("protected-mode")
+	n.warnOfShortPasswords(users)
+	n.plan.AllowRemote = n.allowsRemote(users)
 	n.plan.NodeSettings = n.conf.NodeSettings
 	if err := n.configurePorts(); err != nil {
 		return console.Usagef("%w", err)
@@ -54,6 +56,10 @@ func (n *redisNode) configure() error {
 	}
 	n.plan.Steps = steps
 	n.plan.Front = startup.Front{Dump: steps.Dump(), Renamed: n.conf.Renamed, MinReplicas: n.conf.MinReplicas}
+	if n.conf.HasACLFile() {
+		password := n.cfg.RequirePass
+		n.plan.Front.ACLFile = steps.ACLFile(func() ([]redisconf.User, error) { return n.reloadUsers(password) })
+	}
 	if n.conf.MinReplicas > 0 && n.alone() {
 		n.cfg.Logger.Warn("writes are refused until other nodes join; to run a single node, remove min-replicas-to-write")
 	}
@@ -63,6 +69,31 @@ func (n *redisNode) configure() error {
 	n.cfg.MaxMemoryPolicy = ""
 	n.cfg.Databases = 0
 	return nil
+}
+
+func (n *redisNode) allowsRemote(users []redisconf.User) bool {
+	return redisconf.NeedLogin(users) || !n.conf.ProtectedMode || n.cfg.Insecure && !n.conf.Has("protected-mode")
+}
+
+// reloadUsers refuses a file that would end protected mode. The node has chosen its addresses in reliance on a login.
+func (n *redisNode) reloadUsers(password string) ([]redisconf.User, error) {
+	users, err := n.conf.ReloadUsers(password)
+	if err != nil {
+		return nil, err
+	}
+	if n.plan.AllowRemote && !n.allowsRemote(users) {
+		return nil, errors.New("protected mode: the ACL file would let clients in without a login; give the user default a password, or restart the server")
+	}
+	n.warnOfShortPasswords(users)
+	return users, nil
+}
+
+func (n *redisNode) warnOfShortPasswords(users []redisconf.User) {
+	for _, user := range users {
+		if user.ShortPassword {
+			login.WarnOfShortPassword(n.cfg.Logger, user.Name)
+		}
+	}
 }
 
 func (n *redisNode) joins() bool {

@@ -1,14 +1,13 @@
 package admin
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 )
 
@@ -23,9 +22,8 @@ type aclRules struct {
 	server        *Server // knows the commands
 	reads, writes bool    // commands; keys are in Grants
 	exact         bool
-	hadAllKeys    bool     // as an administrator, without a grant
-	passwords     []string // the newest ones, with > or #. Their hashes are slow, so they are computed at the end
-	revoke        bool
+	hadAllKeys    bool // as an administrator, without a grant
+	passwords     passwordRules
 }
 
 // abilityCategories are the categories that stand for rights on all protocols.
@@ -61,19 +59,31 @@ func (r *aclRules) apply(word string) string {
 		r.Off = lower == "off"
 	case lower == "reset":
 		*r = r.server.rulesOf(access.Account{Name: r.Name, Off: true})
-		r.revoke = true
+		r.passwords.reset()
 	case lower == "resetpass", lower == "nopass":
-		r.revoke, r.passwords, r.NoPass = true, nil, lower == "nopass"
+		r.passwords.reset()
+		r.NoPass = lower == "nopass"
 		r.exact = r.exact || r.NoPass
 	case lower == "resetkeys":
 		r.Grants = nil
 		r.Keys = nil
+		r.Patterns = nil
 		r.hadAllKeys = false
 	case lower == "resetchannels":
 		r.Channels, r.OwnChannels, r.exact = nil, true, true
+		r.ChannelPatterns = nil
+	case lower == "alldbs", lower == "resetdbs":
+		r.setDatabases(lower == "resetdbs", nil)
+	case strings.HasPrefix(lower, "db="):
+		return r.parseDatabases(lower[len("db="):])
+	case isSelectRule(lower):
+		return r.addSelect(lower)
 	case lower == "sanitize-payload", lower == "skip-sanitize-payload", lower == "clearselectors": // nothing here depends on them
 	case strings.HasPrefix(word, ">"), strings.HasPrefix(word, "#"):
-		return r.addPassword(word)
+		r.NoPass = false
+		return r.passwords.add(word)
+	case strings.HasPrefix(word, "<"), strings.HasPrefix(word, "!"):
+		return r.passwords.remove(word)
 	case strings.HasPrefix(word, "&"):
 		return r.addChannel(rest)
 	case strings.HasPrefix(word, "~"):
@@ -87,33 +97,30 @@ func (r *aclRules) apply(word string) string {
 		return r.grant(pattern, strings.Contains(flags, "R"), strings.Contains(flags, "W"))
 	case strings.HasPrefix(word, "+"), strings.HasPrefix(word, "-"):
 		return r.addCommand(lower)
+	case strings.HasPrefix(word, "("):
+		return "selectors are not supported; make a user for each"
 	default:
-		return "there are on, off, >password, #hash, nopass, resetpass, ~prefix*, %R~prefix*, %W~prefix*, ~key, resetkeys, &channel, &prefix*, " +
-			"resetchannels, +command, -command, +@category, -@category and reset"
+		return "Syntax error"
 	}
 	return ""
 }
 
-func (r *aclRules) addPassword(word string) string {
-	switch hash, err := hex.DecodeString(word[1:]); {
-	case word[0] == '#' && (err != nil || len(hash) != sha256.Size):
-		return "a hash has 64 hexadecimal digits"
-	case len(word[1:]) < access.MinPassword || len(word[1:]) > access.MaxPassword:
-		return "a password has 12 to 512 bytes; ACL GENPASS makes a secret"
-	}
-	r.passwords, r.NoPass = append(r.passwords[max(0, len(r.passwords)+1-access.MaxSecrets):], word), false
-	return ""
+// isGlob reports whether a pattern is more than a name, or a prefix and one *.
+func isGlob(pattern string) bool {
+	return strings.ContainsAny(strings.TrimSuffix(pattern, "*"), `*?[\`)
 }
 
 func (r *aclRules) addChannel(pattern string) string {
+	channels := &r.Channels
+	if isGlob(pattern) {
+		channels = &r.ChannelPatterns
+	}
 	switch {
-	case strings.ContainsAny(strings.TrimSuffix(pattern, "*"), `*?[\`):
-		return "a channel pattern must be a name, or a prefix and one *, such as &news:*"
-	case slices.Contains(r.Channels, pattern):
-	case len(r.Channels) == access.MaxGrants:
+	case slices.Contains(*channels, pattern):
+	case len(*channels) == access.MaxGrants:
 		return "a user has " + strconv.Itoa(access.MaxGrants) + " channel patterns at most"
 	default:
-		r.Channels = append(r.Channels, pattern)
+		*channels = append(*channels, pattern)
 	}
 	r.OwnChannels, r.exact = true, true
 	return ""
@@ -130,17 +137,34 @@ func (r *aclRules) addCommand(rule string) string {
 	default:
 		r.exact = true
 	}
-	r.Commands = append(slices.DeleteFunc(r.Commands, func(old string) bool { return old[1:] == rule[1:] || rule[1:] == "@all" }), rule)
+	r.appendCommand(rule)
 	return ""
+}
+
+// appendCommand removes the rules that a new one replaces. Those in front of a selectRule stay, or ACL LIST would not reproduce it.
+func (r *aclRules) appendCommand(rule string) {
+	if rule[1:] == "@all" {
+		r.Commands = nil
+	}
+	kept := max(0, slices.IndexFunc(r.Commands, isSelectRule))
+	later := slices.DeleteFunc(r.Commands[kept:], func(old string) bool { return old[1:] == rule[1:] })
+	r.Commands = append(r.Commands[:kept+len(later)], rule)
+	if slices.ContainsFunc(r.Commands, isSelectRule) && r.selectsAny() {
+		r.removeSelects()
+	}
 }
 
 func (r *aclRules) grant(pattern string, reads, writes bool) string {
 	prefix, isPrefix := strings.CutSuffix(pattern, "*")
-	if pattern == "" || strings.ContainsAny(prefix, `*?[\`) {
-		return "a key pattern must be a key, or a prefix and one *, such as ~app:*"
-	}
 	grants := &r.Grants
-	if !isPrefix {
+	switch {
+	case pattern == "":
+		return "a key pattern must not be empty"
+	case isGlob(pattern):
+		grants = &r.Patterns
+		prefix = pattern
+		r.exact = true
+	case !isPrefix:
 		grants = &r.Keys
 		r.exact = true
 	}
@@ -163,8 +187,11 @@ func (s *Server) rulesOf(a access.Account) aclRules {
 	r := aclRules{Account: a, server: s, exact: a.HasRules()}
 	r.Grants, r.Channels, r.Commands = slices.Clone(a.Grants), slices.Clone(a.Channels), slices.Clone(a.Commands)
 	r.Keys = slices.Clone(a.Keys)
+	r.Patterns = slices.Clone(a.Patterns)
+	r.ChannelPatterns = slices.Clone(a.ChannelPatterns)
 	if len(a.Commands) > 0 {
-		r.exact = a.NoPass || a.OwnChannels || len(a.Keys) > 0 || !r.allows("-@all") // else it only keeps its grants, see account
+		a.Commands = nil
+		r.exact = a.HasRules() || !r.allows("-@all") // else it only keeps its grants, see account
 		return r
 	}
 	for _, g := range a.Grants { // what its commands may do shows in its keys
@@ -198,17 +225,19 @@ func (r *aclRules) ordinaryCommands() []string {
 	return rules
 }
 
+// change returns the operation that stores the rules, for a cluster at a feature level.
+func (r *aclRules) change(level uint64) op.SetUser {
+	if compat.At(level).Tenants {
+		r.passwords.dropRepeated()
+	}
+	return op.SetUser{Account: r.account(level), Revoke: r.passwords.revoke, Drop: r.passwords.dropped}
+}
+
 // account returns the user with these rules, for a cluster at a feature level.
 func (r *aclRules) account(level uint64) access.Account {
 	a := r.Account
-	a.Secrets, a.Grants = nil, slices.Clone(r.Grants)
-	for _, word := range r.passwords {
-		if hash, _ := hex.DecodeString(word[1:]); word[0] == '#' {
-			a.Secrets = append(a.Secrets, access.Secret{Hash: hash})
-		} else {
-			a.Secrets = append(a.Secrets, access.KeepSecret(word[1:]))
-		}
-	}
+	a.Secrets = r.passwords.secrets()
+	a.Grants = slices.Clone(r.Grants)
 	switch {
 	case r.exact:
 		a.Rights = r.exactRights()
@@ -226,16 +255,16 @@ func (r *aclRules) account(level uint64) access.Account {
 // exactRights adds the abilities that the allowed commands need. Admin opens all keys, so only a user who has them anyway gets it.
 func (r *aclRules) exactRights() access.Rights {
 	rights, everything := r.Rights, access.Grant{Read: true, Write: true}
-	if r.hadAllKeys && len(r.Keys) == 0 && !slices.ContainsFunc(r.Grants, func(g access.Grant) bool { return g.Prefix != "" }) {
+	if r.hadAllKeys && len(r.Keys)+len(r.Patterns) == 0 && !slices.ContainsFunc(r.Grants, func(g access.Grant) bool { return g.Prefix != "" }) {
 		rights.Grants = []access.Grant{everything}
 	}
 	if rights.May &= access.Protect; !r.allows("-@all") {
 		rights.May |= access.Scan | access.Script
 	}
-	if !slices.Contains(rights.Grants, everything) {
+	if !slices.Contains(rights.Grants, everything) || rights.LimitsDatabases() {
 		return rights
 	}
-	for _, name := range []string{"acl|setuser", "acl|getuser", "acl|deluser", "acl|list", "acl|users", "config|set"} {
+	for _, name := range []string{"acl|setuser", "acl|getuser", "acl|deluser", "acl|list", "acl|users", "acl|load", "acl|dryrun", "config|set"} {
 		if r.server.Catalog.RequestFor(name).AllowedBy(r.Commands) {
 			rights.May |= access.Admin
 		}

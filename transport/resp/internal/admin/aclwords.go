@@ -2,6 +2,7 @@ package admin
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
@@ -15,7 +16,7 @@ func describeUser(a access.Account) string {
 	if a.OwnChannels {
 		words = append(words, "resetchannels")
 	}
-	return strings.Join(slices.Concat(words, channelWords(a), commandWords(a)), " ")
+	return strings.Join(slices.Concat(words, channelWords(a), databaseWords(a), commandWords(a)), " ")
 }
 
 // isOrdinaryAdmin reports whether the account may use all commands and keys, whatever its grants say.
@@ -36,7 +37,7 @@ func keyWords(a access.Account) []string {
 	if isOrdinaryAdmin(a) {
 		return []string{"~*"}
 	}
-	return append(grantWords(a.Grants, "*"), grantWords(a.Keys, "")...)
+	return slices.Concat(grantWords(a.Grants, "*"), grantWords(a.Keys, ""), grantWords(a.Patterns, ""))
 }
 
 func grantWords(grants []access.Grant, end string) (words []string) {
@@ -57,10 +58,24 @@ func channelWords(a access.Account) (words []string) {
 	if isOrdinaryAdmin(a) && !a.OwnChannels {
 		return []string{"&*"}
 	}
-	for _, channel := range a.Channels {
+	for _, channel := range slices.Concat(a.Channels, a.ChannelPatterns) {
 		words = append(words, "&"+channel)
 	}
 	return words
+}
+
+func databaseWords(a access.Account) []string {
+	switch {
+	case !a.OwnDatabases:
+		return nil
+	case len(a.Databases) == 0:
+		return []string{"resetdbs"}
+	}
+	var numbers []string
+	for _, db := range a.Databases {
+		numbers = append(numbers, strconv.Itoa(db))
+	}
+	return []string{"db=" + strings.Join(numbers, ",")}
 }
 
 func commandWords(a access.Account) []string {

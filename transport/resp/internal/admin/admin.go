@@ -5,6 +5,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"net"
 	"sync/atomic"
 	"time"
@@ -34,7 +35,7 @@ type Node interface {
 	Starting() error
 }
 
-// Config is the parts of a server that these commands show or change. All fields but Dump are required.
+// Config is the parts of a server that these commands show or change. All fields but Dump and ACLFile are required.
 type Config struct {
 	Node        Node
 	Cluster     *caller.Caller
@@ -57,6 +58,8 @@ type Config struct {
 	Replication func(*session.Session) []string // the lines of INFO replication
 
 	Dump       startup.Dump
+	ACLFile    startup.ACLFile
+	Logger     *slog.Logger
 	Background func(work func(context.Context)) // runs work until the server stops
 }
 

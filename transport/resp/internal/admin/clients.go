@@ -159,13 +159,22 @@ func descriptor(c net.Conn) int {
 	return number
 }
 
+// visibleClients returns all connections, but only its own ones to a user who is limited to databases.
+func (c *Client) visibleClients() []*Client {
+	all := c.Server.Clients()
+	if c.Session.User().UsesAllDatabases() {
+		return all
+	}
+	return slices.DeleteFunc(all, func(x *Client) bool { return x.Session.Label().User != c.Session.User().Name() })
+}
+
 // clientList supports TYPE and ID.
 func clientList(c *Client, q command.Request, r *wire.Reply) error {
 	wanted, err := parseClientList(q.Args[1:])
 	if err != nil {
 		return err
 	}
-	conns := c.Server.Clients()
+	conns := c.visibleClients()
 	slices.SortFunc(conns, func(a, b *Client) int { return cmp.Compare(a.Session.ID, b.Session.ID) })
 	var text strings.Builder
 	for _, x := range conns {
@@ -219,7 +228,7 @@ func ofType(name string) (func(*Client) bool, error) {
 // clientKill takes the address of a connection, or filters. A connection must match all filters.
 func clientKill(c *Client, q command.Request, r *wire.Reply) error {
 	if len(q.Args) == 2 {
-		for _, x := range c.Server.Clients() {
+		for _, x := range c.visibleClients() {
 			if x.Address() == string(q.Args[1]) {
 				c.end(x)
 				r.OK()
@@ -233,7 +242,7 @@ func clientKill(c *Client, q command.Request, r *wire.Reply) error {
 		return err
 	}
 	killed := int64(0)
-	for _, x := range c.Server.Clients() {
+	for _, x := range c.visibleClients() {
 		if skipMe && x == c || slices.ContainsFunc(filters, func(passes func(*Client) bool) bool { return !passes(x) }) {
 			continue
 		}
@@ -255,7 +264,7 @@ func clientUnblock(c *Client, q command.Request, r *wire.Reply) error {
 	case !ok:
 		return wire.ErrNotInteger
 	}
-	r.Flag(slices.ContainsFunc(c.Server.Clients(), func(x *Client) bool { return x.Session.ID == id && x.Session.Blocked.Load().Unblock(failing) }))
+	r.Flag(slices.ContainsFunc(c.visibleClients(), func(x *Client) bool { return x.Session.ID == id && x.Session.Blocked.Load().Unblock(failing) }))
 	return nil
 }
 

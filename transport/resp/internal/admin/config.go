@@ -62,6 +62,9 @@ func (c *Client) settings() map[string]string {
 		all[name] = strconv.FormatInt(own.value, 10)
 	}
 	maps.Copy(all, s.clusterSettings())
+	if !c.Session.User().UsesAllDatabases() {
+		delete(all, placement.ArchiveSetting)
+	}
 	return all
 }
 

@@ -299,6 +299,9 @@ func infoKeyspace(c *Client) ([]string, error) {
 	}
 	var lines []string
 	for _, db := range slices.Sorted(maps.Keys(counts.Databases)) {
+		if !c.Session.User().UsesDatabase(db) {
+			continue
+		}
 		n := counts.Databases[db]
 		lines = append(lines, fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=0", db, n.Keys, n.Expiring))
 	}

@@ -8,7 +8,7 @@ import (
 // MissingCommands are those of Redis 7.4 that this server lacks. Rules from its ACL may name them, as in -debug. Tests compare them
 // with the list in docs/reference/redis-commands.md, and with Redis.
 const MissingCommands = `
-	acl|dryrun acl|load bgrewriteaof cluster|addslots cluster|addslotsrange
+	bgrewriteaof cluster|addslots cluster|addslotsrange
 	cluster|bumpepoch cluster|count-failure-reports cluster|delslots cluster|delslotsrange
 	cluster|failover cluster|flushslots cluster|forget cluster|links cluster|meet
 	cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot

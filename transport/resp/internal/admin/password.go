@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/login"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -37,6 +38,9 @@ func (c *Client) setPassword(ctx context.Context, password string) error {
 		}
 		return op.SetUser{Account: withPassword(a, password), Revoke: true}, nil
 	})
+	if err == nil && password != "" && len(password) < access.MinPassword {
+		login.WarnOfShortPassword(c.Server.Logger, session.DefaultUser)
+	}
 	switch {
 	case err == errNoUser:
 		return nil

@@ -112,7 +112,7 @@ func (c *Catalog) Has(fullName string) bool {
 // Administers reports whether a command changes settings, users or functions. That takes effect at once, not with a commit.
 func (q Request) Administers() bool {
 	switch q.FullName() {
-	case "config|set", "acl|setuser", "acl|deluser", "function|load", "function|delete", "function|flush", "function|restore":
+	case "config|set", "acl|setuser", "acl|deluser", "acl|load", "function|load", "function|delete", "function|flush", "function|restore":
 		return true
 	}
 	return false

@@ -18,7 +18,7 @@ type category struct {
 	also  []string // commands, or command|subcommand
 }
 
-const adminCommands = "role lastsave module acl|setuser acl|getuser acl|deluser acl|list acl|users acl|log acl|save " +
+const adminCommands = "role lastsave module acl|setuser acl|getuser acl|deluser acl|list acl|users acl|log acl|save acl|load acl|dryrun " +
 	"client|kill client|unblock client|no-evict client|list client|pause client|unpause cluster|replicas cluster|slaves"
 
 var categories = map[string]category{
@@ -78,8 +78,10 @@ func (q Request) Forbidden(u *access.User) wire.Error {
 	switch rules := u.Commands(); {
 	case len(rules) == 0 && q.Has(Admin) && !u.MayAll():
 		return wire.NoPermission(access.Admin)
-	case len(rules) == 0 || q.Has(NoAuth) || q.AllowedBy(rules):
-		return ""
+	case len(rules) > 0 && !q.Has(NoAuth) && !q.AllowedBy(rules):
+		return wire.Error("NOPERM User " + u.Name() + " has no permissions to run the '" + q.FullName() + "' command")
+	case !u.UsesAllDatabases() && q.leavesDatabases(u):
+		return errOtherDatabase
 	}
-	return wire.Error("NOPERM User " + u.Name() + " has no permissions to run the '" + q.Name + "' command")
+	return ""
 }

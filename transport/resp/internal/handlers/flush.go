@@ -109,7 +109,7 @@ func (f *flusher) databases() (asked, whole database.Set) {
 		asked = database.All()
 	}
 	user := f.client.session.User()
-	if !compat.At(f.client.server.cfg.Cluster.Map().FeatureLevel).Compact || !user.Reads(nil) || !user.Writes(nil) {
+	if !compat.At(f.client.server.cfg.Cluster.Map().FeatureLevel).Compact || !user.OwnsDatabase(int(f.db)) || f.all && !user.UsesAllDatabases() {
 		return asked, database.Set{}
 	}
 	whole = asked

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -100,7 +101,8 @@ func isPortable(m *placement.Map, user *access.User) bool {
 	if user.Name() == "" {
 		return user.MayAll()
 	}
-	return slices.ContainsFunc(m.Users, func(a access.Account) bool { return a.Name == user.Name() && a.Limits.Scripts == 0 })
+	i, found := slices.BinarySearchFunc(m.Users, user.Name(), func(a access.Account, name string) int { return strings.Compare(a.Name, name) })
+	return found && m.Users[i].Limits.Scripts == 0
 }
 
 // needsOwnNode reports whether a unit depends on the state of this node.

@@ -341,6 +341,9 @@ func (t *topic) send(n Message, parts ...any) (receivers int64) {
 		if s.confirmed.IsZero() || !n.Audience.has(c) || n.Age > 0 && time.Since(s.confirmed) < n.Age {
 			continue
 		}
+		if t.pattern != nil && s.user.SkipsChannel(n.Channel) {
+			continue
+		}
 		if !s.user.Subscribes(n.Channel) {
 			c.Disconnect("the user has lost the right to a channel")
 			continue

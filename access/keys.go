@@ -1,0 +1,57 @@
+package access
+
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/redis/glob"
+)
+
+// use is what somebody does with a key.
+type use int
+
+const (
+	reading use = iota
+	writing
+)
+
+func (g Grant) allows(how use) bool { return how == reading && g.Read || how == writing && g.Write }
+
+// Reads reports whether the user may read a key.
+func (u *User) Reads(key []byte) bool { return u.current().grantsKey(key, reading) }
+
+// Writes reports whether the user may write a key.
+func (u *User) Writes(key []byte) bool { return u.current().grantsKey(key, writing) }
+
+// ReadsAll reports whether the user may read all keys with a prefix.
+func (u *User) ReadsAll(prefix []byte) bool {
+	r := u.current()
+	if !r.OwnDatabases {
+		return r.grantsPrefix(prefix, reading)
+	}
+	db, known := database.OfPrefix(prefix)
+	_, name := database.Split(prefix)
+	return known && r.hasDatabase(db) && r.grantsPrefix(name, reading)
+}
+
+// grantsKey takes the empty key for all keys. The grants of a user with own databases cover the names in those.
+func (r *rights) grantsKey(key []byte, how use) bool {
+	switch {
+	case len(key) == 0:
+		return !r.OwnDatabases && r.grantsPrefix(nil, how)
+	case !r.OwnDatabases:
+		return r.grantsName(key, how)
+	}
+	db, name := database.Split(key)
+	return r.hasDatabase(db) && r.grantsName(name, how)
+}
+
+func (r *rights) grantsName(name []byte, how use) bool {
+	return r.grantsPrefix(name, how) ||
+		slices.ContainsFunc(r.Keys, func(g Grant) bool { return g.allows(how) && g.Prefix == string(name) }) ||
+		slices.ContainsFunc(r.Patterns, func(g Grant) bool { return g.allows(how) && glob.Matches(g.Prefix, name) })
+}
+
+func (r *rights) grantsPrefix(prefix []byte, how use) bool {
+	return r.all || slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.allows(how) && hasPrefix(prefix, g.Prefix) })
+}

@@ -1,0 +1,83 @@
+package redisstart
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/redis/redisconf"
+	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/op"
+)
+
+// aclFile implements [startup.ACLFile]. ACL SAVE cannot write the file, which has no form for salted passwords. It records the users
+// instead, so that ACL LOAD does not undo what was saved.
+type aclFile struct {
+	read  func() ([]redisconf.User, error)
+	state *state
+
+	mu sync.Mutex // one command at a time
+}
+
+// accountDigests has no entry for a missing user.
+func accountDigests(accounts []access.Account) directives {
+	digests := directives{}
+	for _, a := range accounts {
+		digests[a.Name] = fmt.Sprintf("%x", sha256.Sum256(op.EncodeDetail(a)))
+	}
+	return digests
+}
+
+func (f *aclFile) Save(accounts []access.Account) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	saved := accountDigests(accounts)
+	saved.addMissing(f.state.Users.names(), "")
+	delete(saved, startup.LockedAdmin)
+	return f.record(f.state.Users, saved)
+}
+
+func (f *aclFile) Load(accounts []access.Account, replace func([]startup.User, []access.Account) error) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	users, err := f.read()
+	if err != nil || len(users)+len(accounts) == 0 {
+		return err
+	}
+	given := ruleDigests(users)
+	if given[redisconf.DefaultUser] == "" {
+		users = append(users, redisconf.OpenUser())
+	}
+	saved := f.stillSaved(given, accountDigests(accounts))
+	var loaded []startup.User
+	for _, user := range users {
+		if _, stays := saved[user.Name]; !stays {
+			loaded = append(loaded, startup.User{Name: user.Name, Rules: user.Rules, Place: user.Place})
+		}
+	}
+	kept := slices.DeleteFunc(slices.Clone(accounts), func(a access.Account) bool { return saved[a.Name] == "" })
+	if err := replace(loaded, kept); err != nil {
+		return err
+	}
+	return f.record(given, saved)
+}
+
+// stillSaved returns the saved users that stay as they are. A user's line wins if that line or the user has changed since.
+func (f *aclFile) stillSaved(given, present directives) directives {
+	saved := maps.Clone(f.state.SavedUsers)
+	maps.DeleteFunc(saved, func(name, digest string) bool {
+		return given[name] != f.state.Users[name] || given[name] != "" && present[name] != digest
+	})
+	return saved
+}
+
+func (f *aclFile) record(given, saved directives) error {
+	f.state.mu.Lock()
+	defer f.state.mu.Unlock()
+	f.state.Users = given
+	f.state.SavedUsers = saved
+	return f.state.save()
+}
