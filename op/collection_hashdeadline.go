@@ -28,6 +28,12 @@ func (r Record) label() tree.Label {
 // EndsWithFields reports whether r is a hash with two deadlines.
 func (r Record) EndsWithFields() bool { return r.label()[labelLastField] != 0 }
 
+// FieldsMayExpire reports whether the root of a collection is that of a hash with a deadline in some field. It reads no page, so it is
+// also true of a hash that was last written before the setting DensePages.
+func FieldsMayExpire(root []byte) bool {
+	return len(root) > treeHead && collection.Type(root[0]) == collection.Hash && tree.Unflagged(root[treeHead:])
+}
+
 // FirstFieldDeadline returns the earliest deadline among the fields of the hash at key, even if it has passed. root is the record there.
 // The result is 0 if no field has a deadline, or root is no hash.
 func FirstFieldDeadline(v View, key []byte, root Record) int64 {

@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/compat/ability"
+	"github.com/ringraft/ringraft/internal/fieldindex"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -23,6 +24,7 @@ type viewAbilities interface {
 	op.View
 	op.PageReader
 	op.ScanGuide
+	fieldindex.View
 	ability.Reader[op.Hash, op.GroupClock, op.Workspace]
 	ability.GroupView[op.MeasureRule, op.Result]
 }

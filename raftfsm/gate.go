@@ -56,6 +56,9 @@ func (rs *records) change(why cause, old *lru.Ref, next lru.Item) (version uint6
 	if old.Stamp != 0 {
 		rs.sum -= itemTerms(old.Slot, hash, rs.hashes.ofStored(&old.Item), old.Item)
 	}
+	if fieldsMayExpire(&old.Item) {
+		rs.fieldIndex.Remove(old.Slot)
+	}
 	resized := why == stored && rs.onlyResized(old, &next)
 	if resized {
 		rs.resize(old, int64(len(next.Value)-len(old.Value)))
@@ -86,6 +89,9 @@ func (rs *records) change(why cause, old *lru.Ref, next lru.Item) (version uint6
 	rs.sum += itemTerms(old.Slot, hash, rs.hashes.remember(next.Stamp, rs.hashes.of(next.Value)), next)
 	if len(next.Value) <= lru.Lasting {
 		rs.hashes.forget(old.Value)
+	}
+	if fieldsMayExpire(&next) {
+		rs.indexFields(old.Slot, old.Key)
 	}
 	if !resized {
 		rs.noteGrowth(rs.count(old.Slot, old.Key, &next, lru.Stamps{}, 1))

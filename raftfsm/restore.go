@@ -212,6 +212,9 @@ func (r *restorer) items(yield func(lru.Ref, error) bool) {
 	for range r.header.Slots {
 		b, err := r.frames.readBlock(blockHead+uint64(r.header.Bytes), &r.count, func(b *block) bool {
 			r.state.records.count(b.slot, b.key, &b.item, r.rules.Unclassified, 1)
+			if fieldsMayExpire(&b.item) {
+				r.state.records.indexFields(b.slot, b.key)
+			}
 			more = yield(lru.Ref{Slot: b.slot, Key: b.key, Item: b.item}, nil)
 			return more
 		})

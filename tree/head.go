@@ -91,6 +91,11 @@ func Paged(encoded []byte) bool {
 	return len(encoded) >= 2 && encoded[0] != inlineMark && encoded[1] > 0
 }
 
+// Unflagged reports whether an encoded tree has a root page, and no [Tree.Flag].
+func Unflagged(encoded []byte) bool {
+	return len(encoded) >= 2 && encoded[0] != inlineMark && encoded[0]&hasFlag == 0
+}
+
 // AppendTo appends the head and the root page.
 func (t *Tree) AppendTo(b []byte) []byte {
 	if t.inline != nil {

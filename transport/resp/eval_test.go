@@ -162,6 +162,9 @@ func (emptyView) Lookup([]byte) (op.Record, bool) { return op.Record{}, false }
 func (r *olderReplicas) Stamp([][]byte) uint64 { return 0 }
 
 func (r *olderReplicas) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool {
+	if isViewOfExpirer(key) {
+		return false
+	}
 	if r.granted.Swap(false) {
 		return r.Replicas.View(ctx, group, key, bound, clock, read)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/op"
 )
 
 // TestExpiredFieldsSendAnEvent, on which the expiry listeners of Redisson's RMapCacheNative depend.
@@ -76,5 +77,34 @@ func TestEachOfManyHashesSendsOneEvent(t *testing.T) {
 	}
 	if len(heard) != hashes {
 		t.Errorf("%d hashes have sent an event, want %d", len(heard), hashes)
+	}
+}
+
+// isViewOfExpirer tells the reads in the background from those of commands.
+func isViewOfExpirer(key []byte) bool { return op.KindOf(key) == op.NamesKind }
+
+// TestExpiredFieldsFreeTheirMemory without keyspace events, however the hash has come to its key.
+func TestExpiredFieldsFreeTheirMemory(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	_, addr := startServer(t, ServerConfig{Node: node})
+	c := dial(t, addr)
+	c.want("HSET written stays 1 goes "+strings.Repeat("x", 100_000), ":2")
+	c.want("HEXPIRE written 1000 FIELDS 1 goes", "[:1]")
+	c.want("COPY written copied", ":1")
+	c.want("EXPIRE copied 5000", ":1")
+	c.wantEval("+OK", "return redis.call('restore', 'restored', 0, redis.call('dump', 'written'))", "0")
+	node.Advance(1001 * time.Second)
+	for _, key := range []string{"written", "copied", "restored"} {
+		for end := time.Now().Add(time.Minute); ; {
+			usage := c.do("MEMORY USAGE " + key)
+			if len(usage) <= len(":999") {
+				break
+			}
+			if time.Now().After(end) {
+				t.Fatalf("MEMORY USAGE %s: got %s, want less than 1000", key, usage)
+			}
+		}
+		c.want("HGETALL "+key, "[stays 1]")
 	}
 }

@@ -37,6 +37,9 @@ type faultyReads struct {
 }
 
 func (f *faultyReads) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool {
+	if isViewOfExpirer(key) {
+		return false
+	}
 	if f.remote {
 		return false
 	}

@@ -90,6 +90,9 @@ type hookedReplicas struct {
 }
 
 func (h hookedReplicas) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool {
+	if isViewOfExpirer(key) {
+		return false
+	}
 	h.before()
 	return h.Replicas.View(ctx, group, key, bound, clock, read)
 }

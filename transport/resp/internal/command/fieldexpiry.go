@@ -12,10 +12,14 @@ const HashEvents = string(collection.Hash)
 // removalRounds bounds the work of RemoveExpiredFields. A round removes 64 fields.
 const removalRounds = 64
 
+// FieldRemoval returns one round. Each write of a hash removes expired fields, and this one does nothing else: its condition never holds.
+func FieldRemoval(key []byte) op.Element {
+	return op.Element{Key: key, Name: []byte("hpexpire"), Args: words("0", "gt", "fields", "1", "")}
+}
+
 // RemoveExpiredFields removes some thousand expired fields of the hash at key at most, with the event hexpired. It ignores other types.
 func RemoveExpiredFields(t *exec.Tx, key []byte) {
-	// Each write of a hash removes expired fields. This one does nothing else, since its condition never holds.
-	write := op.Element{Key: key, Name: []byte("hpexpire"), Args: words("0", "gt", "fields", "1", "")}
+	write := FieldRemoval(key)
 	removed := false
 	for range removalRounds {
 		before := t.Writes()
@@ -24,6 +28,9 @@ func RemoveExpiredFields(t *exec.Tx, key []byte) {
 			break
 		}
 		removed = true
+		if t.Large() {
+			break
+		}
 	}
 	if removed {
 		t.Notify(key, byte(collection.Hash), "hexpired")

@@ -169,6 +169,9 @@ func (t *Tx) Alone() bool {
 	return t.err == nil
 }
 
+// Large reports whether work that can wait should be left to another transaction.
+func (t *Tx) Large() bool { return t.held > sharedBytes }
+
 // Hold counts n bytes of memory until the end of the transaction. It returns false if the run has ended.
 func (t *Tx) Hold(n int) bool {
 	const step = 64 << 10 // the budget is shared by all clients, so it is not told of each byte

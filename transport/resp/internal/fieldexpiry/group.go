@@ -3,10 +3,11 @@ package fieldexpiry
 import (
 	"bytes"
 
+	"github.com/ringraft/ringraft/internal/fieldindex"
 	"github.com/ringraft/ringraft/op"
 )
 
-// stepRecords is how many events or records are read at a time. The group's writes wait meanwhile.
+// stepRecords is how many records are read at a time. The group's writes wait meanwhile.
 const stepRecords = 256
 
 // group finds the hashes of one group whose fields expire.
@@ -15,15 +16,17 @@ type group struct {
 	anyKey   []byte // in one of its slots
 	now      int64  // its time at the last update
 	schedule *schedule
-	changes  op.Cursor // behind the events that the schedule includes
+
+	index    *fieldindex.Index // nil while the group has no such hash. It may be read only within a view
+	position uint64            // behind the keys of index that the schedule includes
 
 	scanSlot  uint16 // op.Slots if no scan is running
 	scanAfter []byte
 }
 
-func newGroup(id uint64) *group { return &group{id: id, schedule: newSchedule()} }
+func newGroup(id uint64) *group { return &group{id: id, schedule: newSchedule(), scanSlot: op.Slots} }
 
-// update follows the feed to its end, and scans about so many records. view reads the replica, and reports whether that was possible.
+// update follows the index to its end, and scans about so many records. view reads the replica, and reports whether that was possible.
 func (g *group) update(records int, view func(read func(op.View)) bool) {
 	for more := true; more; {
 		readable := view(func(v op.View) { more = g.follow(v) })
@@ -43,33 +46,55 @@ func (g *group) update(records int, view func(read func(op.View)) bool) {
 	}
 }
 
+// follow schedules the next hashes that were written.
 func (g *group) follow(v op.View) (more bool) {
-	found := v.Events(op.Follow{Prefix: true, From: g.changes, Limit: stepRecords})
-	events, err := op.DecodeEvents(found.Encoded)
 	g.now = v.Now()
-	g.changes = found.Next
-	if found.Gone || err != nil {
+	g.useIndexOf(v)
+	if g.index == nil {
+		return false
+	}
+	keys, next, missed := g.index.Since(g.position, stepRecords)
+	g.position = next
+	if missed {
 		g.schedule.lowerHorizon(g.now)
 	}
-	for _, e := range events {
-		switch {
-		case e.Why.Removes():
-			g.schedule.remove(e.Key)
-		case e.Large:
-			root, _ := v.Lookup(e.Key)
-			g.schedule.set(e.Key, op.FirstFieldDeadline(v, e.Key, root))
-		}
+	for _, name := range keys {
+		key := []byte(name)
+		root, _ := v.Lookup(key)
+		g.schedule.set(key, op.FirstFieldDeadline(v, key, root))
 	}
-	return found.More
+	return len(keys) == stepRecords
+}
+
+// useIndexOf begins anew if the replica has another index, or no hash with expiring fields.
+func (g *group) useIndexOf(v op.View) {
+	var index *fieldindex.Index
+	if indexed, ok := v.(fieldindex.View); ok && !indexed.FieldIndex().Empty() {
+		index = indexed.FieldIndex()
+	}
+	if index == g.index {
+		return
+	}
+	g.index = index
+	g.position = 0
+	g.scanSlot = op.Slots
+	g.scanAfter = nil
+	g.schedule.reset()
 }
 
 // scan reads the next records, and returns how many.
 func (g *group) scan(v op.View) (records int) {
+	g.useIndexOf(v)
 	for records < stepRecords && g.scanSlot < op.Slots {
+		if !g.index.InSlot(g.scanSlot) {
+			g.scanSlot++
+			g.scanAfter = nil
+			continue
+		}
 		page, next, looked := v.Page(g.scanSlot, false, g.scanAfter, nil, stepRecords, stepRecords)
 		records += looked
 		for _, found := range page {
-			if found.Tree {
+			if found.Tree && op.FieldsMayExpire(found.Value) {
 				key := []byte(found.Key)
 				g.schedule.set(key, op.FirstFieldDeadline(v, key, found.Record))
 			}

@@ -25,6 +25,12 @@ func newSchedule() *schedule {
 	return &schedule{deadlines: map[string]int64{}, earliest: never, horizon: never}
 }
 
+func (s *schedule) reset() {
+	limit := s.limit
+	*s = *newSchedule()
+	s.limit = limit
+}
+
 // set replaces the deadline of a hash. 0 is none.
 func (s *schedule) set(key []byte, deadline int64) {
 	s.remove(key)
