@@ -81,7 +81,7 @@ func TestNothingRunsIfACommandCannotDoWhatRedisDoes(t *testing.T) {
 	for _, line := range []string{
 		"SELECT 16", "SELECT x", "SWAPDB 0 1", "CLIENT PAUSE 10", "ACL NONSENSE", "SCRIPT LOAD", "CLIENT TRACKING ON",
 		"SET " + strings.Repeat("k", 40_000) + " v", "SETRANGE big 100000000 x", "SETBIT big 80000000 1", "APPEND full x", "LCS full full", "RPUSH list " + strings.Repeat("x", 1<<20+1),
-		"EVAL return(string.rep('x',1e9)) 0", "EVAL redis.pcall('flushdb') 0", "EVAL pcall(redis.call,'swapdb',0,1) 0",
+		"EVAL return(string.rep('x',1e9)) 0", "EVAL pcall(redis.call,'swapdb',0,1) 0",
 		"EVAL --" + strings.Repeat("x", 1<<20) + " 0",
 	} {
 		if got := c.transaction("SET before 1", line, "SET after 1", "GET after"); !strings.HasPrefix(got, "-EXECABORT") {

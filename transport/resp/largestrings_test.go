@@ -117,7 +117,7 @@ func TestLargeStringsFollowAModel(t *testing.T) {
 				}
 				want := fmt.Sprint(replies)
 				if random.IntN(3) == 0 {
-					lines = append(lines, "FLUSHALL")
+					lines = append(lines, "SWAPDB 0 1")
 					model, want = before, "-ERR"
 				}
 				pipeline += bulks(append([]string{"EVAL", script, "0"}, lines...)...)

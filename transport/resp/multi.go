@@ -125,7 +125,7 @@ func checkTransaction(t *session.Transaction, s *session.Session) error {
 			return err
 		}
 	}
-	mayRunAgain := t.Watches() || slices.ContainsFunc(t.Commands, usesKeys)
+	mayRunAgain := t.Watches() || slices.ContainsFunc(t.Commands, usesKeys) || slices.ContainsFunc(t.Commands, flushes)
 	for _, q := range t.Commands {
 		if mayRunAgain && q.Administers() {
 			return command.Discarded("'" + q.FullName() + "' cannot be undone; send it outside of the transaction")
@@ -141,6 +141,8 @@ func checkTransaction(t *session.Transaction, s *session.Session) error {
 }
 
 func usesKeys(q command.Request) bool { return q.Op != nil || q.Run != nil }
+
+func flushes(q command.Request) bool { return q.Has(command.Flushes) }
 
 // needsSession reports whether a queued command may read or change the state of its connection.
 func needsSession(q command.Request) bool {

@@ -81,6 +81,7 @@ const (
 	Searches        // it may look at all elements of a collection, or at a whole string
 	TakesCount      // its second argument is how many elements it removes
 	Unbounded       // its arguments do not tell how many elements it removes
+	Flushes         // it removes all keys of some databases
 	HiddenKeys      // it may use keys that KeyArgs does not return
 )
 

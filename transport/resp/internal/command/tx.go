@@ -191,7 +191,10 @@ func (t *Tx) putWith(store func([]byte, op.Record) *op.Error, key []byte, rec op
 }
 
 // delete removes a key with its event, and reports whether it existed.
-func (t *Tx) delete(key []byte) bool {
+func (t *Tx) delete(key []byte) bool { return Delete(t.Tx, key) }
+
+// Delete is that for handlers.
+func Delete(t *exec.Tx, key []byte) bool {
 	existed := t.Remove(key)
 	if existed {
 		t.Notify(key, genericEvents, "del")

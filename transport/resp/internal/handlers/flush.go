@@ -42,6 +42,10 @@ func Flush(c *Client, q command.Request, r *wire.Reply) error {
 	f.scanner = covered.newScanner(c.session.Options)
 	f.scanner.Database0 = !f.all && f.db == 0
 	f.nodeScanner = covered.newScanner(f.node)
+	if tx := c.pipeline.Tx(); tx != nil && !c.pipeline.OnlyFlushes() {
+		r.OK()
+		return f.runIn(tx)
+	}
 	for _, step := range []func(context.Context) (bool, error){f.begin, f.noteKeyByKey, f.flushGroups, f.removeKeys, f.removeAttached} {
 		for done := false; !done; {
 			ctx, cancel := c.session.Time.Within(10 * c.server.cfg.CommandTimeout)
@@ -124,18 +128,26 @@ func (f *flusher) databases() (asked, whole database.Set) {
 
 // noteKeyByKey leaves a mark in the log of each group if op.Flush cannot do all. Otherwise the archive would see only deletes.
 func (f *flusher) noteKeyByKey(ctx context.Context) (done bool, err error) {
-	cluster := f.client.server.cfg.Cluster
 	asked, whole := f.databases()
-	if asked == whole || !compat.At(cluster.Map().FeatureLevel).Transfers {
+	if asked == whole {
 		return true, nil
+	}
+	return true, f.note(ctx)
+}
+
+func (f *flusher) note(ctx context.Context) error {
+	cluster := f.client.server.cfg.Cluster
+	asked, _ := f.databases()
+	if !compat.At(cluster.Map().FeatureLevel).Transfers {
+		return nil
 	}
 	for _, o := range f.flushesOf(cluster.Map().GroupOf, asked) {
 		res := cluster.Do(ctx, op.NoteFlush{OnSlot: o.Slots[0], Databases: asked.Low, HighDatabase: asked.High}, f.node)
 		if res.Err != nil {
-			return false, wire.ErrorOf(res.Err)
+			return wire.ErrorOf(res.Err)
 		}
 	}
-	return true, nil
+	return nil
 }
 
 // removedAtOnce is about how many keys a group removes before it answers. That takes a millisecond, and watches hear of them without delay.
@@ -189,11 +201,7 @@ func (f *flusher) removeKeys(ctx context.Context) (done bool, err error) {
 	if !f.keysLeft {
 		return true, nil
 	}
-	var prefix []byte
-	if !f.all {
-		prefix = f.db.Prefix()
-	}
-	keys, next, err := f.scanner.Collect(ctx, prefix, f.keys, op.MaxKeys)
+	keys, next, err := f.scanner.Collect(ctx, f.prefix(), f.keys, op.MaxKeys)
 	f.keys = next
 	keys = slices.DeleteFunc(keys, f.keeps)
 	if !f.all && f.db == 0 {
@@ -206,6 +214,13 @@ func (f *flusher) removeKeys(ctx context.Context) (done bool, err error) {
 		_, err = f.client.deleteAll(ctx, mediaKeys(f.client.server.cfg.Cluster.Map().Hash, keys), f.node)
 	}
 	return next == 0, err
+}
+
+func (f *flusher) prefix() []byte {
+	if f.all {
+		return nil
+	}
+	return f.db.Prefix()
 }
 
 func mediaKeys(hash op.Hash, keys [][]byte) (media [][]byte) {

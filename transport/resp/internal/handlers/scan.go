@@ -77,16 +77,21 @@ func Scan(c *Client, q command.Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
+	own := c.ownWrites(q.DB)
 	add := func(keys [][]byte) (err error) {
+		keys, written := own.split(keys, o.kind)
 		if o.kind != "" {
 			keys, err = scanner.OfType(ctx, keys, o.kind)
 		}
-		wanted.Add(q.DB.Names(keys), o.want)
+		wanted.Add(q.DB.Names(append(keys, written...)), o.want)
 		return err
 	}
 	var next keyspace.Cursor
 	if !o.nothing {
 		next, err = scanner.Next(ctx, q.DB.Under(o.prefix), keyspace.CursorOf(n), o.count, add)
+	}
+	if err == nil && next == 0 && !o.nothing {
+		err = add(own.created())
 	}
 	if err != nil {
 		return err
@@ -109,8 +114,10 @@ func Keys(c *Client, q command.Request, r *wire.Reply) error {
 	wanted := c.gather()
 	defer wanted.Memory.Set(0)
 	if !pattern.Never {
+		own := c.ownWrites(q.DB)
+		wanted.Add(q.DB.Names(own.created()), pattern.Match)
 		if err := scanner.Each(ctx, q.DB.Under(glob.LiteralPrefix(q.Args[0])), func(keys [][]byte) error {
-			wanted.Add(q.DB.Names(keys), pattern.Match)
+			wanted.Add(q.DB.Names(own.remaining(keys)), pattern.Match)
 			if wanted.Over {
 				return wire.LongAnswer(wanted.Most)
 			}
@@ -132,13 +139,17 @@ func RandomKey(c *Client, q command.Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
+	own := c.ownWrites(q.DB)
 	for _, at := range []keyspace.Cursor{keyspace.StartOf(uint16(rand.N(op.Slots))), 0} {
 		for {
 			keys, next, err := scanner.Page(ctx, q.DB.Prefix(), at, choice)
 			if err != nil {
 				return err
 			}
-			if names := q.DB.Names(keys); len(names) > 0 {
+			if next == 0 {
+				keys = append(keys, own.created()...)
+			}
+			if names := q.DB.Names(own.remaining(keys)); len(names) > 0 {
 				r.Bulk(names[rand.N(len(names))])
 				return nil
 			}
@@ -155,7 +166,7 @@ func RandomKey(c *Client, q command.Request, r *wire.Reply) error {
 // DBSize is DBSIZE.
 func DBSize(c *Client, q command.Request, r *wire.Reply) error {
 	n, err := c.countNames(q.DB)
-	r.Integer(n)
+	r.Integer(max(n+c.ownWrites(q.DB).growth(), 0))
 	return err
 }
 

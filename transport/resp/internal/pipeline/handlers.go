@@ -92,6 +92,15 @@ func (p *Pipeline) Do(ctx context.Context, o op.Op, opts caller.Options) op.Resu
 // SetReads sets the hits and misses of the running command, in place of those of an earlier attempt.
 func (p *Pipeline) SetReads(reads stats.Reads) { p.running.reads = reads }
 
+// Tx returns the transaction of the running command, or nil outside of MULTI and scripts.
+func (p *Pipeline) Tx() *exec.Tx { return p.tx }
+
+// OnlyFlushes reports whether the running unit is a MULTI block with nothing but one flush. That means the same as the flush by itself.
+func (p *Pipeline) OnlyFlushes() bool {
+	t := p.running.transaction
+	return t != nil && !t.Watches() && len(t.Commands) == 1 && t.Commands[0].Has(command.Flushes)
+}
+
 // Tracked returns the step that must get the results of the running command, or nil.
 func (p *Pipeline) Tracked() *tracking.Step { return p.tracked }
 

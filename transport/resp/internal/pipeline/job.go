@@ -101,7 +101,9 @@ func (p *Pipeline) submit(j *exec.Job) (done int, err *op.Error) {
 	}
 	ctx, cancel := p.session.Time.For(j.Long || j.MayBeLong)
 	defer cancel()
-	return p.front.Executor.Do(ctx, j)
+	done, err = p.front.Executor.Do(ctx, j)
+	p.tx = nil
+	return done, err
 }
 
 // run executes a unit, and reports whether the next one may follow in the same commit.
@@ -142,6 +144,7 @@ func (u *unit) mayFollow(unserved [][]byte) bool { return u.pushes() || !u.mayUs
 
 // newTx returns t for the running unit.
 func (p *Pipeline) newTx(t *exec.Tx) *command.Tx {
+	p.tx = t
 	tx := command.NewTx(t, p.client)
 	if p.running.delivers {
 		tx.Deliver = p.front.Deliveries.Pop

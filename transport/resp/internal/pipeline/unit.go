@@ -175,7 +175,7 @@ func (u *unit) setTransaction(t *session.Transaction, class Class) {
 			u.kind = write
 		}
 	}
-	u.long = len(t.Commands) > LongElements || wire.IsLong(t.Bytes)
+	u.long = len(t.Commands) > LongElements || wire.IsLong(t.Bytes) || u.flags&command.Flushes != 0
 	u.alone = u.long || class == Barrier
 }
 
