@@ -242,10 +242,10 @@ func TestAWebPageCannotSendCommands(t *testing.T) {
 func TestLongNamesAreRefused(t *testing.T) {
 	t.Parallel()
 	c := connect(t, newTestNode(t))
-	name := strings.Repeat("n", 256)
+	name := strings.Repeat("n", 4096)
 	c.want("CLIENT SETNAME "+name, "+OK")
 	for _, line := range []string{"CLIENT SETNAME ", "HELLO 2 SETNAME ", "CLIENT SETINFO LIB-NAME ", "CLIENT SETINFO LIB-VER "} {
-		c.want(line+name+"n", "-ERR a name may have 256 bytes at most")
+		c.want(line+name+"n", "-ERR a name may have 4096 bytes at most")
 	}
 	c.want("CLIENT GETNAME", name)
 }

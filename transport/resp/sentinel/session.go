@@ -196,8 +196,9 @@ func describeCommands(q request, r *wire.Reply) error {
 }
 
 func (s *session) setName(name string) error {
-	if len(name) > maxName {
-		return wire.Error("ERR a name may have 256 bytes at most")
+	const maxClientName = 4096 // as at the Redis port
+	if len(name) > maxClientName {
+		return wire.Error("ERR a name may have 4096 bytes at most")
 	}
 	s.name = name
 	return nil

@@ -9,7 +9,7 @@ import (
 
 const (
 	maxSubscriptions = 64  // of a connection; Redis has about 40 kinds of events
-	maxName          = 256 // bytes of a channel, a pattern, or a client's name
+	maxName          = 256 // bytes of a channel or a pattern
 )
 
 // subscriptions are those of one connection.

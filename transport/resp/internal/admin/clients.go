@@ -63,7 +63,7 @@ func clientName(c *Client, _ command.Request, r *wire.Reply) error {
 
 // maxName is the maximum length of a client's or library's name, in bytes. Names are kept as long
 // as the connection, and CLIENT LIST shows all of them.
-const maxName = 256
+const maxName = 4096
 
 // CheckName refuses names that are not a single word.
 func CheckName(name []byte) error {
@@ -76,7 +76,7 @@ func CheckName(name []byte) error {
 	return nil
 }
 
-const errLongName = wire.Error("ERR a name may have 256 bytes at most")
+const errLongName = wire.Error("ERR a name may have 4096 bytes at most")
 
 func clientSetName(c *Client, q command.Request, r *wire.Reply) error {
 	if err := CheckName(q.Args[1]); err != nil {

@@ -10,8 +10,12 @@ import (
 
 // LCS finds the longest text that two strings have in common, not necessarily in one piece.
 
-// maxCells is the size of the table that LCS needs: the product of both lengths. A cell has two bytes.
-const maxCells = 16 << 20
+const (
+	// maxCells is the size of the table that LCS needs: the product of both lengths. It is that of Redis. A cell has one bit.
+	maxCells = 128 << 20
+	// sharedCells take a few ms. With more, the command does not share its transaction.
+	sharedCells = 1 << 20
+)
 
 type lcsOptions struct {
 	length, ranges, withLength bool
@@ -54,15 +58,18 @@ func runLCS(t *Tx, q Request, r *wire.Reply) error {
 		return err
 	}
 	if len(a.Value)*len(b.Value) > maxCells {
-		return wire.LimitError("ERR the strings are too long: the product of their lengths can be 16777216")
+		return wire.LimitError("ERR the strings are too long: the product of their lengths can be 134217728")
+	}
+	if len(a.Value)*len(b.Value) > sharedCells && !t.Alone() {
+		return t.Err()
 	}
 	memory := t.client.NewReply(0).Memory
 	defer memory.Set(0)
-	memory.Set(2 * (len(a.Value) + 1) * (len(b.Value) + 1))
+	memory.Set(len(a.Value)*len(b.Value)/8 + 2*len(b.Value))
 	common := newCommonText(a.Value, b.Value)
 	switch text, matches := common.trace(); {
 	case o.length:
-		r.Integer(int64(common.at(len(a.Value), len(b.Value))))
+		r.Integer(int64(len(text)))
 	case o.ranges:
 		writeMatches(r, o, matches, len(text))
 	default:
@@ -71,27 +78,39 @@ func runLCS(t *Tx, q Request, r *wire.Reply) error {
 	return nil
 }
 
-// commonText has the length of the longest common text of each two beginnings of a and b.
+// commonText has a bit for each two beginnings of a and b that end in different bytes. It is set if they have more in common without the
+// last byte of a than without that of b.
 type commonText struct {
-	a, b    []byte
-	lengths []uint16 // the shorter string has 4,096 bytes at most
+	a, b []byte
+	bits []byte
 }
 
 func newCommonText(a, b []byte) *commonText {
-	c := &commonText{a, b, make([]uint16, (len(a)+1)*(len(b)+1))}
+	c := &commonText{a, b, make([]byte, len(a)*len(b)/8+1)}
+	lengths := make([]uint16, len(b)) // of the common texts in one row. The shorter string has 11,585 bytes at most
 	for i := range a {
-		for j := range b {
-			length := max(c.at(i, j+1), c.at(i+1, j))
-			if a[i] == b[j] {
-				length = c.at(i, j) + 1
+		var left, diagonal uint16
+		for j, above := range lengths {
+			switch {
+			case a[i] == b[j]:
+				left = diagonal + 1
+			case above > left:
+				left = above
+				cell := i*len(b) + j
+				c.bits[cell/8] |= 1 << (cell % 8)
 			}
-			c.lengths[(i+1)*(len(b)+1)+j+1] = length
+			lengths[j] = left
+			diagonal = above
 		}
 	}
 	return c
 }
 
-func (c *commonText) at(i, j int) uint16 { return c.lengths[i*(len(c.b)+1)+j] }
+// skipsInA returns the bit for the beginnings that end with a[i] and b[j].
+func (c *commonText) skipsInA(i, j int) bool {
+	cell := i*len(c.b) + j
+	return c.bits[cell/8]&(1<<(cell%8)) != 0
+}
 
 // match is a piece of the common text: where it begins in a and b, and its length.
 type match struct{ a, b, length int }
@@ -101,7 +120,8 @@ func (c *commonText) trace() (text []byte, matches []match) {
 	open := false // the last match may go on
 	for i, j := len(c.a), len(c.b); i > 0 && j > 0; {
 		if c.a[i-1] != c.b[j-1] {
-			if open = false; c.at(i-1, j) > c.at(i, j-1) {
+			open = false
+			if c.skipsInA(i-1, j-1) {
 				i--
 			} else {
 				j--

@@ -78,10 +78,10 @@ func isOptionOfAdd(arg []byte) bool {
 // LongNumber is the length in bytes beyond which operations read no number. The rows of their commands shorten it first.
 const LongNumber = 256
 
-// shortenBounds is for commands whose first two arguments are a range of scores.
+// shortenBounds is for commands whose first two arguments are a range of scores. It rewrites long and hexadecimal ones.
 func shortenBounds(args [][]byte) error {
 	for i, bound := range args[:2] {
-		if len(bound) <= LongNumber {
+		if len(bound) <= LongNumber && !bytes.ContainsAny(bound, "xX") {
 			continue
 		}
 		digits := bytes.TrimPrefix(bound, []byte("("))

@@ -27,7 +27,7 @@ const (
 	// MaxLongValues is the maximum size of all long values in a command, a transaction or a reply, in bytes.
 	MaxLongValues = 1 << 30
 	// maxInline is the maximum length of a command that a person types on one line, in bytes.
-	maxInline = 8 << 10
+	maxInline = 64 << 10
 	// maxHead is the maximum length of a line with a count or a length, in bytes.
 	maxHead = 32
 )
@@ -182,7 +182,7 @@ func (r *Reader) count(n int) error {
 // number reads a line with one byte and a number of at most limit. Otherwise the error is tooLong
 // or wrong. The caller must check for negative numbers.
 func (r *Reader) number(tooLong, wrong string, limit int) (int, error) {
-	b, err := r.line(maxHead, tooLong)
+	b, err := r.line(tooLong)
 	if err != nil {
 		return 0, err
 	}
@@ -196,16 +196,16 @@ func (r *Reader) number(tooLong, wrong string, limit int) (int, error) {
 	return n, nil
 }
 
-// line reads a line and returns it without its end. The end is a line feed, with or without a
+// line reads a short line and returns it without its end. The end is a line feed, with or without a
 // carriage return.
-func (r *Reader) line(limit int, tooLong string) ([]byte, error) {
+func (r *Reader) line(tooLong string) ([]byte, error) {
 	for {
 		b := r.Unread()
-		if n := bytes.IndexByte(b[:min(len(b), limit)], '\n'); n >= 0 {
+		if n := bytes.IndexByte(b[:min(len(b), maxHead)], '\n'); n >= 0 {
 			r.Skip(n + 1)
 			return bytes.TrimSuffix(b[:n:n], []byte("\r")), nil
 		}
-		if len(b) >= limit {
+		if len(b) >= maxHead {
 			return nil, breach("%s", tooLong)
 		}
 		if err := r.More(); err != nil {
@@ -216,7 +216,7 @@ func (r *Reader) line(limit int, tooLong string) ([]byte, error) {
 
 // inline reads a command that a person has typed.
 func (r *Reader) inline() ([][]byte, error) {
-	line, err := r.line(maxInline, "too big inline request: the limit is 8 KiB")
+	line, err := r.longLine()
 	if err != nil {
 		return nil, err
 	}
@@ -225,6 +225,26 @@ func (r *Reader) inline() ([][]byte, error) {
 		return nil, breach("unbalanced quotes in request")
 	}
 	return args, nil
+}
+
+// longLine reads a line that may be longer than a block. It returns it without its line feed.
+func (r *Reader) longLine() (line []byte, err error) {
+	for {
+		part, _, ended := bytes.Cut(r.Unread(), []byte("\n"))
+		if len(line)+len(part) >= maxInline {
+			return nil, breach("too big inline request: the limit is 64 KiB")
+		}
+		line = append(line, part...)
+		r.Skip(len(part))
+		if ended {
+			r.Skip(1)
+			return line, nil
+		}
+		r.Hold(len(part))
+		if err := r.More(); err != nil {
+			return nil, err
+		}
+	}
 }
 
 func printable(b byte) string {

@@ -182,3 +182,15 @@ func FuzzRequestReader(f *testing.F) {
 		}
 	})
 }
+
+func TestAnInlineCommandMaySpanBlocks(t *testing.T) {
+	t.Parallel()
+	value := strings.Repeat("0123456789", 6000)
+	r := Reader{Reader: stream.Reader{Src: strings.NewReader("ECHO " + value + "\r\nECHO next\n"), Arm: func(bool) error { return nil }}}
+	for _, want := range []string{value, "next"} {
+		args, err := r.Next()
+		if err != nil || len(args) != 2 || string(args[1]) != want {
+			t.Fatalf("got %.20q, %v; want %.20q", args, err, want)
+		}
+	}
+}
