@@ -54,20 +54,22 @@ func TestWaitingClientsAreNeverIdle(t *testing.T) {
 
 func TestALeakLeavesPlacesForOtherUsers(t *testing.T) {
 	t.Parallel()
+	secret, kept := access.NewSecret()
+	secrets := []access.Secret{kept}
+	old, _ := access.NewSecret()
 	for name, test := range map[string]struct {
 		leaked string
 		noPass bool
 		wait   time.Duration
 	}{
-		"over the user's limit": {leaked: "AUTH secret"},
-		"with HELLO":            {leaked: "HELLO 3 AUTH default secret"},
+		"over the user's limit": {leaked: "AUTH " + secret},
+		"with HELLO":            {leaked: "HELLO 3 AUTH default " + secret},
 		"without a password":    {leaked: "PING", noPass: true},
-		"with an old password":  {leaked: "AUTH old", wait: 2 * stream.LoginTime},
+		"with an old password":  {leaked: "AUTH " + old, wait: 2 * stream.LoginTime},
 		"without a command":     {wait: 2 * stream.LoginTime},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				secrets := []access.Secret{access.KeepSecret("secret")}
 				users := access.NewDirectory()
 				users.Set([]access.Account{
 					{Name: "default", Secrets: secrets, NoPass: test.noPass, Limits: access.Limits{Conns: 2}},
@@ -76,12 +78,12 @@ func TestALeakLeavesPlacesForOtherUsers(t *testing.T) {
 				l := newPipes()
 				places := stream.NewPlaces(5, slog.New(slog.DiscardHandler))
 				startServer(t, ServerConfig{Node: &standIn{}, Listener: l, Users: users, Places: places, Memory: budget.New(64 << 20)})
-				earlier := leak(t, l, "AUTH shop secret")
+				earlier := leak(t, l, "AUTH shop "+secret)
 				for range 10 {
 					leak(t, l, test.leaked)
 				}
 				time.Sleep(test.wait)
-				later := leak(t, l, "AUTH shop secret\r\nPING")
+				later := leak(t, l, "AUTH shop "+secret+"\r\nPING")
 				if !earlier() || !later() {
 					t.Errorf("another user's connection from before the leak is open: %v; one from after it: %v", earlier(), later())
 				}

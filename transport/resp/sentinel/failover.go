@@ -29,10 +29,10 @@ func (s *session) failOver(r *wire.Reply) error {
 		cfg.Logger.Info("SENTINEL FAILOVER: the master has resigned", "remote", s.socket.RemoteAddr())
 		r.OK()
 		return nil
-	case err.Kind == op.KindInvalid:
-		return errNoReplica
-	case err.Kind == op.KindConflict:
+	case err.Is(op.ErrConflict):
 		return wire.Error("INPROG Failover already in progress")
+	case err.Is(op.ErrRefused):
+		return errNoReplica
 	}
 	return wire.Error("ERR the failover has failed: " + err.Message)
 }
