@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -35,6 +34,7 @@ var (
 type evictedNames struct {
 	cluster Cluster
 	feeds   map[uint64]*evictionFeed // by group
+	ignores func(key []byte) bool
 
 	mu     sync.Mutex
 	names  Names
@@ -52,7 +52,7 @@ type evictionFeed struct {
 
 // newEvictedNames begins behind the entries that nodes have applied. It sends no request.
 func newEvictedNames(cluster Cluster, placed placement.Map, nodes []op.NodeStatus) *evictedNames {
-	n := &evictedNames{cluster: cluster, feeds: map[uint64]*evictionFeed{}}
+	n := &evictedNames{cluster: cluster, feeds: map[uint64]*evictionFeed{}, ignores: database.IsMigrationKey}
 	if !compat.At(placed.FeatureLevel).Transfers {
 		n.stop(errOldCluster)
 	}
@@ -113,18 +113,12 @@ func (n *evictedNames) add(events []op.Event) {
 	defer n.mu.Unlock()
 	var keys [][]byte
 	for i := range events {
-		if key := events[i].Key; !isJournal(key) {
+		if key := events[i].Key; !n.ignores(key) {
 			n.names.Add(key)
 			keys = append(keys, key)
 		}
 	}
 	n.file.add(keys)
-}
-
-// isJournal reports whether a key holds the progress of an import or a move.
-func isJournal(key []byte) bool {
-	db, name := database.Split(key)
-	return db == database.MigrationDB && bytes.HasPrefix(name, []byte(database.MigrationName))
 }
 
 func (n *evictedNames) noteGap(reason error) {

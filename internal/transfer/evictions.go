@@ -10,8 +10,11 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // lastLookTimeout bounds the look after a failure.
@@ -20,9 +23,10 @@ const lastLookTimeout = 5 * time.Second
 // Evictions counts and names the keys that full groups drop during a load, which no reply shows. Those that other clients displace
 // count too. The nodes' status has the counts, and the groups' feeds have the names (evictionfeed.go). Any goroutine may use it.
 type Evictions struct {
-	placed placement.Map
-	status func(context.Context) ([]op.NodeStatus, error)
-	names  *evictedNames
+	placed  placement.Map
+	status  func(context.Context) ([]op.NodeStatus, error)
+	names   *evictedNames
+	ignores func(rule.Rule) bool // nil: none
 
 	mu      sync.Mutex // is held during a look
 	before  map[replica]uint64
@@ -49,20 +53,56 @@ func WatchEvictions(c Cluster, placed placement.Map, nodes []op.NodeStatus, stat
 // ListIn adds all further names to a file, which may be nil.
 func (e *Evictions) ListIn(file *KeyFile) { e.names.setFile(file) }
 
+// IgnoreOtherQuotas leaves out the keys under quotas of other databases than db. A cache at its quota evicts all the time, whatever is
+// loaded beside it. Call it before the load.
+func (e *Evictions) IgnoreOtherQuotas(ctx context.Context, db int) error {
+	nodes, err := e.status(ctx)
+	if err != nil {
+		return err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ignores = func(r rule.Rule) bool {
+		of, _ := database.Split([]byte(r.Prefix))
+		return of != db && r.MaxBytes != 0
+	}
+	e.names.ignores = func(key []byte) bool {
+		i := rulematch.Find(key, e.placed.Rules)
+		return database.IsMigrationKey(key) || i != rulematch.None && e.ignores(e.placed.Rules[i])
+	}
+	clear(e.before)
+	e.noteLocked(nodes)
+	return nil
+}
+
+// countOf returns what a replica has evicted since its start.
+func (e *Evictions) countOf(r op.ReplicaStatus) (evicted uint64) {
+	if e.ignores == nil || r.Rules == nil {
+		return r.Evicted
+	}
+	for _, s := range r.Rules.Rules {
+		if !e.ignores(s.Rule) {
+			evicted += s.Evicted
+		}
+	}
+	return evicted
+}
+
 func (e *Evictions) noteLocked(nodes []op.NodeStatus) {
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
 			at := replica{n.Node, r.Group}
+			evicted := e.countOf(r)
 			before, known := e.before[at]
 			switch {
 			case r.Cold || r.Waking: // when it has woken, it counts old evictions again
 				delete(e.before, at)
 			case !known:
-				e.before[at] = r.Evicted
-			case r.Evicted > before: // a node that restarts counts anew
-				e.evicted[r.Group] = max(e.evicted[r.Group], int64(r.Evicted-before))
+				e.before[at] = evicted
+			case evicted > before: // a node that restarts counts anew
+				e.evicted[r.Group] = max(e.evicted[r.Group], int64(evicted-before))
 			}
-			if r.Evicted > 0 && e.names.feeds[r.Group] == nil {
+			if evicted > 0 && e.names.feeds[r.Group] == nil {
 				e.names.noteGap(errNewGroup)
 			}
 		}

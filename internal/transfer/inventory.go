@@ -31,8 +31,8 @@ func (inv *Inventory) AddKey(k Key) int64 {
 	return bytes
 }
 
-// CheckMerge returns a shortage if the counted keys do not fit beside those of the cluster. source has the counted keys. It is read
-// only if they can fit just by overwriting others.
+// CheckMerge returns a shortage if the counted keys do not fit beside those of the cluster. source has the keys that the load
+// overwrites or deletes. It is read only if the counted keys need their room.
 func (inv *Inventory) CheckMerge(ctx context.Context, c *client.Client, source Source) error {
 	nodes, err := c.Status(ctx)
 	if err != nil {
@@ -124,7 +124,7 @@ func storedSizes(ctx context.Context, c *client.Client, keys [][]byte) ([]int64,
 	}
 	sizes := make([]int64, len(keys))
 	for i, stat := range res.Results {
-		if len(stat.Value) > 0 { // a collection, whose pages count only outside of a transaction
+		if len(stat.Value) > 0 { // a collection, whose pages count in a transaction only from the feature level Tenants on
 			stat, err = c.Ask(ctx, stats[i], client.Fresh)
 		}
 		if err != nil {

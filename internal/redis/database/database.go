@@ -124,3 +124,9 @@ const (
 	MigrationDB   = LowCount - 1
 	MigrationName = "ringraft:migration"
 )
+
+// IsMigrationKey reports whether a key holds such progress.
+func IsMigrationKey(key []byte) bool {
+	db, name := Split(key)
+	return db == MigrationDB && hasMark(name, MigrationName)
+}

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
@@ -22,6 +23,8 @@ type Export struct {
 	Client *client.Client
 	Saved  op.Saved
 	Prefix string
+	// DB is the only database to export, or nil. It becomes database 0 of a dump, and Prefix is one of its names.
+	DB *int
 }
 
 // Exported counts and names what an export has found.
@@ -55,7 +58,11 @@ func (e Export) WriteDump(ctx context.Context, to *rdb.Writer) (Exported, error)
 		outline, err := to.WriteParts(func(visit rdb.Visitor) error {
 			return parts(func(k transfer.Key) error {
 				key = k
-				return visit(k.Part)
+				part := *k.Part
+				if e.DB != nil {
+					part.DB = 0
+				}
+				return visit(&part)
 			})
 		})
 		if outline.HasFieldDeadlines() {
@@ -113,7 +120,13 @@ func (e *exporter) group(ctx context.Context, g op.SavedGroup) error {
 	return err
 }
 
-func (e *exporter) covers(key []byte) bool { return bytes.HasPrefix(key, []byte(e.Prefix)) }
+func (e *exporter) covers(key []byte) bool {
+	if e.DB == nil {
+		return bytes.HasPrefix(key, []byte(e.Prefix))
+	}
+	db, name := database.Split(key)
+	return db == *e.DB && bytes.HasPrefix(name, []byte(e.Prefix)) && !database.IsMigrationKey(key)
+}
 
 func (e *exporter) slot(records []op.Adopted) error {
 	slot, err := transfer.NewSlot(e.at, records, e.covers)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -27,6 +28,7 @@ type Cluster struct {
 	fronts []string // the nodes' addresses for Redis clients
 	dialed atomic.Int64
 	now    func() int64 // its wall time, in ms
+	db     int          // the only one that scans see, or allDatabases
 
 	evictions *transfer.Evictions
 	evicts    bool // evictions are counted, and end no import
@@ -34,7 +36,7 @@ type Cluster struct {
 
 // OpenCluster finds the nodes' ports for Redis clients, unless login has an address. note gets messages for the user, from any goroutine.
 func OpenCluster(ctx context.Context, cl *client.Client, login Server, note func(string)) (*Cluster, error) {
-	c := &Cluster{client: cl, login: login, note: note}
+	c := &Cluster{client: cl, login: login, note: note, db: allDatabases}
 	nodes, err := cl.Status(ctx)
 	if err == nil {
 		c.placed, err = cl.Map(ctx)
@@ -92,16 +94,29 @@ func (c *Cluster) keyspaceOf(s scope) *keyspace {
 	return &keyspace{link: link{dial: c.dial}, cluster: c, scope: s}
 }
 
+// confine makes the cluster ignore the keys of other databases, and what their quotas evict.
+func (c *Cluster) confine(ctx context.Context, db int) error {
+	c.db = db
+	return c.evictions.IgnoreOtherQuotas(ctx, db)
+}
+
+func (c *Cluster) hides(e client.Entry) bool {
+	key := keyOf(e.Key)
+	return key.isOwn() || c.db != allDatabases && key.DB != c.db
+}
+
 // scan visits the keys of users in pages.
 func (c *Cluster) scan(ctx context.Context, visit func([]client.Entry) error) error {
+	prefix := string(database.Prefix(max(c.db, 0)))
 	for cursor, more := "", true; more; more = cursor != "" {
 		var page []client.Entry
 		from := cursor
 		err := retry(ctx, func() (err error) {
-			page, cursor, err = c.client.ScanPage(ctx, "", from, op.MaxKeys)
+			page, cursor, err = c.client.ScanPage(ctx, prefix, from, op.MaxKeys)
 			return err
 		})
-		if page = slices.DeleteFunc(page, func(e client.Entry) bool { return keyOf(e.Key).isOwn() }); err == nil && len(page) > 0 {
+		page = slices.DeleteFunc(page, c.hides)
+		if err == nil && len(page) > 0 {
 			err = visit(page)
 		}
 		if err != nil {
@@ -112,8 +127,12 @@ func (c *Cluster) scan(ctx context.Context, visit func([]client.Entry) error) er
 }
 
 func (c *Cluster) checkEmpty(ctx context.Context, advice string) error {
+	what := "the cluster"
+	if c.db != allDatabases {
+		what = fmt.Sprint("database ", c.db)
+	}
 	return c.scan(ctx, func(page []client.Entry) error {
-		return fmt.Errorf("the cluster is not empty: it has %v; %s", keyOf(page[0].Key), advice)
+		return fmt.Errorf("%s is not empty: it has %v; %s", what, keyOf(page[0].Key), advice)
 	})
 }
 

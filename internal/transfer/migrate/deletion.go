@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
 )
@@ -65,8 +66,8 @@ func (c *Cluster) planFlush(ctx context.Context, s scope, db int) (d deletion, e
 			d.add(key)
 			i := rules.Match([]byte(e.Key))
 			if d.forbidden == nil && i != rulematch.None && placed.Rules[i].NoFlush {
-				d.forbidden = fmt.Errorf("the no-flush rule of %q protects %v; lift it with ringraft rule set --no-flush=false, or delete its keys",
-					placed.Rules[i].Prefix, key)
+				d.forbidden = fmt.Errorf("the no-flush rule of %s protects %v; lift it with ringraft rule set --no-flush=false, or delete its keys",
+					database.Quote(placed.Rules[i].Prefix), key)
 			}
 		}
 		return nil
@@ -92,9 +93,9 @@ func (c *Cluster) planResetOf(ctx context.Context, s scope) (deletion, error) {
 	return d, err
 }
 
-// planReplace is planReset for --replace, which the rules can forbid.
-func (c *Cluster) planReplace(ctx context.Context) (deletion, error) {
-	d, err := c.planReset(ctx)
+// planReplace is planResetOf for --replace, which the rules can forbid.
+func (c *Cluster) planReplace(ctx context.Context, s scope) (deletion, error) {
+	d, err := c.planResetOf(ctx, s)
 	if err == nil && d.forbidden != nil {
 		err = fmt.Errorf("--replace would delete %d keys, but %w", d.keys, d.forbidden)
 	}

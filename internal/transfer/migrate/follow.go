@@ -183,11 +183,11 @@ func (m *move) awaitResharding(ctx context.Context, source int) (err error) {
 // planDeletion returns an error if a new move may not delete the cluster's data.
 func (m *move) planDeletion(ctx context.Context) (deletion, error) {
 	if m.Replace {
-		return m.cluster.planReplace(ctx)
+		return m.cluster.planReplace(ctx, scope{})
 	}
 	doomed, err := m.cluster.planReset(ctx)
 	if err == nil && !doomed.isEmpty() {
-		err = fmt.Errorf("the cluster is not empty: it has %v; add --replace to delete them", doomed)
+		err = fmt.Errorf("the cluster is not empty: it has %v; add --replace to delete them, in all databases, or use ringraft import --db", doomed)
 	}
 	return doomed, err
 }

@@ -224,12 +224,15 @@ func (c *testCluster) wantEqual(sources Sources, keys int64) {
 	}
 }
 
-// dumpOf returns an RDB file without a checksum.
+// dumpOf returns an RDB file without a checksum. The databases must ascend, up to 63.
 func dumpOf(parts ...*rdb.Part) string {
 	const payloadEnd = 10 // the version and the checksum
 	file := []byte("REDIS0010")
 	for _, p := range parts {
 		payload := rdb.Redis.Payload(p)
+		if p.DB != 0 {
+			file = append(file, 0xfe, byte(p.DB))
+		}
 		if p.Deadline != 0 {
 			file = binary.LittleEndian.AppendUint64(append(file, 0xfc), uint64(p.Deadline))
 		}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/rule"
@@ -25,6 +27,9 @@ type Import struct {
 	// Stream takes their place if the input can be read only once. Head is its beginning.
 	Stream io.Reader
 	Head   []byte
+
+	// Into confines the import to one database, unless it is nil. Replace and Merge then concern only that.
+	Into *Destination
 
 	Replace bool // delete the cluster's keys first
 	Merge   bool // keep them, unless the files have the same
@@ -68,7 +73,7 @@ type importing struct {
 // Run returns the counts also after an error.
 func (im Import) Run(ctx context.Context, c *Cluster) (Imported, error) {
 	// If the cluster's keys are at stake, a stream is checked first. Evictions need to know its commands.
-	if im.Stream != nil && (im.Replace || im.Merge || im.Evict != nil) {
+	if im.Stream != nil && (im.Replace || im.Merge || im.Evict != nil || im.Into != nil) {
 		path, err := saveStream(ctx, io.TeeReader(im.Stream, im.Progress("receiving")))
 		if err != nil {
 			return Imported{}, fmt.Errorf("nothing was stored: keeping the input in $TMPDIR: %w", err)
@@ -94,11 +99,14 @@ func (im *importing) run(ctx context.Context, c *Cluster) (err error) {
 		im.inspectHead()
 		return im.apply(ctx, c, im.store)
 	}
+	if im.Into != nil {
+		return im.runIntoDatabase(ctx, c)
+	}
 	if im.Disposable {
 		return im.runDisposable(ctx, c)
 	}
 	if im.Replace {
-		if im.doomed, err = c.planReplace(ctx); err != nil {
+		if im.doomed, err = c.planReplace(ctx, scope{}); err != nil {
 			return err
 		}
 	}
@@ -159,6 +167,20 @@ func (im *importing) repeatWithoutPipes(ctx context.Context, c *Cluster) error {
 
 // runRehearsed imports the keys that the files make in an empty cluster.
 func (im *importing) runRehearsed(ctx context.Context, c *Cluster) error {
+	return im.rehearse(ctx, c, func(parts dataset) error {
+		inv := c.newInventory()
+		if err := inv.addAll(ctx, parts); err != nil {
+			return err
+		}
+		if err := im.checkFit(ctx, inv, parts); err != nil {
+			return err
+		}
+		return im.applyDataset(ctx, c, parts)
+	})
+}
+
+// rehearse calls use with the keys that the files make in a temporary node.
+func (im *importing) rehearse(ctx context.Context, c *Cluster, use func(dataset) error) error {
 	r, err := startRehearsal(ctx, c.note)
 	if err != nil {
 		return fmt.Errorf("starting a temporary node to rehearse the commands: %w", err)
@@ -169,16 +191,12 @@ func (im *importing) runRehearsed(ctx context.Context, c *Cluster) error {
 	}
 	result := r.keyspace()
 	defer result.close()
-	parts := result.dataset(ctx)
-	inv := c.newInventory()
-	if err := inv.addAll(ctx, parts); err != nil {
-		return err
-	}
-	if err := im.checkFit(ctx, inv, parts); err != nil {
-		return err
-	}
 	im.holds = false
 	im.fingerprint += ", rehearsed" // its commands must not be resumed on top of their result
+	return use(result.dataset(ctx))
+}
+
+func (im *importing) applyDataset(ctx context.Context, c *Cluster, parts dataset) error {
 	return im.apply(ctx, c, func(ctx context.Context) error {
 		if err := im.endReplay(ctx); err != nil {
 			return err
@@ -255,10 +273,20 @@ func (im *importing) apply(ctx context.Context, c *Cluster, store func(context.C
 	if err := im.countEvicted(ctx); err != nil {
 		return err
 	}
-	if im.Keys > 0 && c.placed.Settings.Policy() == rule.StringsLRU && !im.rehearsing {
-		c.note("a dump has no maxmemory-policy, and the cluster's default evicts strings even without a TTL; set that of your Redis with CONFIG SET")
-	}
+	im.notePolicy(c)
 	return j.remove(ctx)
+}
+
+func (im *importing) notePolicy(c *Cluster) {
+	policy := c.placed.Settings.Policy()
+	command := "CONFIG SET"
+	if im.Into != nil {
+		policy = rulematch.PolicyOf(database.Prefix(im.Into.DB), c.placed.Rules, policy)
+		command = fmt.Sprintf("ringraft rule set --db %d --evict", im.Into.DB)
+	}
+	if im.Keys > 0 && policy == rule.StringsLRU && !im.rehearsing {
+		c.note("a dump has no maxmemory-policy, and the cluster's default evicts strings even without a TTL; set that of your Redis with " + command)
+	}
 }
 
 func (im *importing) countEvicted(ctx context.Context) error {
@@ -267,7 +295,7 @@ func (im *importing) countEvicted(ctx context.Context) error {
 	if evicted == nil {
 		return err
 	}
-	stored, err := c.readProgress(ctx, journalName)
+	stored, err := c.readProgress(ctx, im.journal.name)
 	if err == nil && stored.Phase == "" && evicted.Keys > evicted.Names.Count { // the journal is counted, but never named
 		evicted.Keys--
 	}
@@ -285,7 +313,7 @@ func (im *importing) claim(ctx context.Context, c *Cluster) error {
 		}
 	}
 	return j.claim(ctx, func() error {
-		im.inherits = im.Merge && j.Phase != ""
+		im.inherits = im.Merge && j.Phase != "" && im.Into == nil
 		switch {
 		case j.Source == source:
 			return j.failure()

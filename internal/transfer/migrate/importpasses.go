@@ -141,7 +141,7 @@ func (im *importing) endReplay(ctx context.Context) error {
 	if err := c.checkEvictions(ctx, 0); err != nil || im.Evict == nil {
 		return err
 	}
-	if _, err := im.journal.doAll(ctx, c.deleteLanes(journalName)); err != nil { // they must not count as evicted
+	if _, err := im.journal.doAll(ctx, c.deleteLanes(im.journal.name)); err != nil { // they must not count as evicted
 		return err
 	}
 	c.evicts = true

@@ -37,6 +37,24 @@ func (inv *inventory) addAll(ctx context.Context, parts dataset) error {
 	})
 }
 
+// addStoredLibraries adds those of the cluster, which other databases may use. It fails if the dataset would replace one.
+func (inv *inventory) addStoredLibraries(ctx context.Context) error {
+	if len(inv.libraries) == 0 {
+		return nil
+	}
+	stored := inv.cluster.keyspace()
+	defer stored.close()
+	texts, err := stored.libraries(ctx)
+	if err != nil {
+		return err
+	}
+	all := librarySet{}
+	all.add("the cluster", texts)
+	all.add("the input", inv.libraries)
+	inv.libraries = all.texts()
+	return all.checkConflicts(ctx)
+}
+
 // merge adds another dataset. A library that both have counts once.
 func (inv *inventory) merge(other *inventory) {
 	inv.AddAll(other.Demand)

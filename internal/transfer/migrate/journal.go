@@ -292,7 +292,7 @@ func (j *journal) reset(ctx context.Context) error {
 	return err
 }
 
-// replace deletes all keys and functions, and any earlier migration.
+// replace deletes the scope's keys and functions, and any earlier migration.
 func (j *journal) replace(ctx context.Context, doomed deletion) error {
 	if !doomed.isEmpty() {
 		j.cluster.addRestorePoint(ctx)
@@ -304,12 +304,12 @@ func (j *journal) replace(ctx context.Context, doomed deletion) error {
 	return j.reset(ctx)
 }
 
-// remove deletes the main journal, with those of its shards and of loaders that were interrupted.
+// remove deletes the journal, with those of its shards and of loaders that were interrupted.
 func (j *journal) remove(ctx context.Context) error {
-	stored, err := j.cluster.readProgress(ctx, journalName)
+	stored, err := j.cluster.readProgress(ctx, j.name)
 	if err != nil {
 		return err
 	}
-	_, err = j.doAll(ctx, j.cluster.deleteJournals(append(stored.Plan.journals(), journalName)...))
+	_, err = j.doAll(ctx, j.cluster.deleteJournals(append(stored.Plan.journals(), j.name)...))
 	return err
 }

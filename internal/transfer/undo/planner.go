@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -139,7 +138,7 @@ func (p *planner) compareSlot(slot uint16, past *transfer.Slot) error {
 	}
 	p.plan.schedule.setGroup(p.placed.Slots[slot])
 	for _, key := range past.Keys {
-		if isMigrationProgress(key) {
+		if database.IsMigrationKey(key) { // no import could continue from there
 			continue
 		}
 		summary, exists := live[string(key)]
@@ -152,12 +151,6 @@ func (p *planner) compareSlot(slot uint16, past *transfer.Slot) error {
 		p.planDeletion(p.scope.target([]byte(key)), live[key])
 	}
 	return p.plan.schedule.spool.flush()
-}
-
-// isMigrationProgress reports whether an import has kept its progress at key. No import could continue from there after an undo.
-func isMigrationProgress(key []byte) bool {
-	db, name := database.Split(key)
-	return db == database.MigrationDB && bytes.HasPrefix(name, []byte(database.MigrationName))
 }
 
 // comparison is a key of the past, with the live key that stands for it.

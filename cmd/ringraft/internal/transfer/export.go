@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/recovery"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/transfer/backup"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 )
@@ -30,15 +31,18 @@ in JSON, functions. The command names them, unless it scans.
 A collection has "type" and "elements" instead of a value, and a large key has several
 lines; docs/reference/migration.md has the fields.
 
---format rdb writes a point-in-time dump, with functions, that Redis 7 and Valkey load.
+--format rdb writes a point-in-time dump, with functions, that Redis 7 and Valkey load. With
+--db, it has only that database, as its database 0.
 
 Examples:
   ringraft export > records.jsonl
   ringraft export --format rdb > dump.rdb
+  ringraft export --format rdb --db 5 > shop.rdb
   ringraft export --prefix user:`,
 		Flags: console.WithClientFlags(
 			&cli.StringFlag{Name: "prefix", Usage: "only keys that start with `TEXT`"},
 			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the output: jsonl or rdb", Value: console.FormatJSON},
+			&cli.IntFlag{Name: "db", Usage: "only the Redis database `N`; needs --format rdb", DefaultText: "all"},
 			&cli.StringFlag{Name: "for", Usage: "`SERVER` that loads the dump: redis7.0, redis7.4, redis8.8 or valkey9. The command says if that matters", Value: "redis7.4"},
 			console.ReadFlag(), console.TokenFlag(),
 		),
@@ -49,11 +53,14 @@ Examples:
 func export(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	format := strings.ToLower(cmd.CLI.String("format"))
 	dialect, known := map[string]rdb.Dialect{"redis7.0": rdb.Plain, "redis7.4": rdb.Redis, "redis8.8": rdb.Redis88, "valkey9": rdb.Valkey}[cmd.CLI.String("for")]
+	db := optionalDatabase(cmd, "db")
 	switch {
 	case format != "rdb" && format != "json" && format != "jsonl":
 		return console.Usagef("--format is %q; it must be jsonl or rdb", format)
 	case !known:
 		return console.Usagef("--for is %q; it must be redis7.0, redis7.4, redis8.8 or valkey9", cmd.CLI.String("for"))
+	case format != "rdb" && db != nil:
+		return console.Usagef("--db needs --format rdb")
 	case format == "rdb" && cmd.OutTerminal:
 		return console.Usagef("a dump is not text; add > dump.rdb")
 	}
@@ -61,23 +68,26 @@ func export(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		return err
 	}
 	if format == "rdb" {
-		return exportDump(ctx, cmd, dialect)
+		return exportDump(ctx, cmd, dialect, db)
 	}
 	return exportJSON(ctx, cmd)
 }
 
-func exportDump(ctx context.Context, cmd *console.Invocation, dialect rdb.Dialect) error {
+func exportDump(ctx context.Context, cmd *console.Invocation, dialect rdb.Dialect, db *int) error {
 	saved, err := recovery.BeginCopies(ctx, cmd)
 	if err != nil {
 		return fmt.Errorf("exporting: %w", err)
 	}
 	bar := cmd.NewProgress(-1, "exporting", true)
-	export := backup.Export{Client: cmd.Client, Saved: saved, Prefix: cmd.CLI.String("prefix")}
+	export := backup.Export{Client: cmd.Client, Saved: saved, Prefix: cmd.CLI.String("prefix"), DB: db}
 	found, err := export.WriteDump(ctx, rdb.NewWriter(io.MultiWriter(cmd.Stdout, bar), dialect))
 	if _ = bar.Finish(); err != nil {
 		return err
 	}
 	cmd.Note("%d keys", found.Keys)
+	if db != nil && found.Libraries.Count > 0 {
+		cmd.Note("the dump has the %d function libraries that all databases share: %v", found.Libraries.Count, found.Libraries)
+	}
 	if found.Expiring.Count > 0 && dialect == rdb.Redis {
 		cmd.Note("%d hashes have fields that expire, so the dump needs Redis 7.4; see --for", found.Expiring.Count)
 	}
@@ -90,6 +100,14 @@ func exportDump(ctx context.Context, cmd *console.Invocation, dialect rdb.Dialec
 	}
 	noteNative(cmd, found)
 	return nil
+}
+
+// optionalDatabase returns the database that a flag names, or nil.
+func optionalDatabase(cmd *console.Invocation, flag string) *int {
+	if !cmd.CLI.IsSet(flag) {
+		return nil
+	}
+	return new(cmd.Int(flag, 0, database.Count-1))
 }
 
 func noteNative(cmd *console.Invocation, found backup.Exported) {

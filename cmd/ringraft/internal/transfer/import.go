@@ -32,6 +32,9 @@ func importCommand(con *console.Console) *cli.Command {
 commands as for redis-cli --pipe. They are checked first, and need an empty cluster, --merge
 or --replace. After an interruption, repeat the command.
 
+With --db, such a file goes into one database, and the others stay in use. --merge and
+--replace then concern only that database. If the file has several, choose with --from-db.
+
 Any other file has a JSON object per line, as export writes them:
 
   {"key": "a", "value": "b", "ttl": "30s", "media_type": "text/html"}
@@ -57,14 +60,17 @@ after that may be stored twice, which does no harm.
 
 Examples:
   ringraft import dump.rdb
+  ringraft import shop.rdb --db 5
   ringraft import records.jsonl
   ringraft import prices.csv --encoding windows-1250
   ringraft export | ringraft --endpoints other:7401 import -`,
 		Flags: withRespFlags(
 			&cli.Int64Flag{Name: "skip", Usage: "skip the first `NUMBER` lines, which an earlier import has done"},
 			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the file: csv or jsonl", DefaultText: "csv for a .csv file, otherwise jsonl"},
+			&cli.IntFlag{Name: "db", Usage: "store a Redis file in the database `N`", DefaultText: "those of the file"},
+			&cli.IntFlag{Name: "from-db", Usage: "with --db, take only the database `N` of the file", DefaultText: "its only one"},
 			&cli.BoolFlag{Name: "merge", Usage: "add a Redis file to the cluster's keys; it overwrites those with the same name"},
-			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a Redis file is stored"},
+			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a Redis file is stored; with --db, the keys of that database"},
 			&cli.BoolFlag{Name: "may-evict", Usage: "let a full cluster evict keys, by its policy; --may-evict=false forbids it under an allkeys policy too"},
 			console.EvictedKeysFlag(),
 			console.EncodingFlag(), console.SeparatorFlag(), console.ColumnsFlag(), console.FooterFlag(), console.ShortRowsFlag(),
@@ -113,6 +119,8 @@ func importFile(ctx context.Context, cmd *console.Invocation, args []string, evi
 		return fmt.Errorf("%s is not a Redis dump; if it is compressed, unpack it first", console.Quoted(args[0]))
 	case cmd.CLI.Bool("replace"):
 		return console.Usagef("--replace is for Redis files only")
+	case cmd.CLI.IsSet("db") || cmd.CLI.IsSet("from-db"):
+		return console.Usagef("--db and --from-db are for Redis files only")
 	}
 	if err := cmd.Connect(); err != nil {
 		return err
@@ -142,7 +150,14 @@ func peekRedis(file *bufio.Reader) []byte {
 
 func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import, evicted *transfer.KeyFile) error {
 	im.Replace, im.Merge = cmd.CLI.Bool("replace"), cmd.CLI.Bool("merge")
+	if db := optionalDatabase(cmd, "db"); db != nil {
+		im.Into = &migrate.Destination{DB: *db, From: optionalDatabase(cmd, "from-db")}
+	}
 	switch {
+	case cmd.UsageErr != nil:
+		return cmd.UsageErr
+	case im.Into == nil && cmd.CLI.IsSet("from-db"):
+		return console.Usagef("--from-db needs --db")
 	case im.Replace && im.Merge:
 		return console.Usagef("--replace deletes the cluster's keys, and --merge keeps them; choose one")
 	case cmd.CLI.IsSet("skip"):
@@ -157,7 +172,7 @@ func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import
 		return err
 	}
 	// Evictions need a copy of a stream in $TMPDIR, for which a job that has not asked for them may have no room.
-	needsCopy := im.Stream != nil && !im.Replace && !im.Merge
+	needsCopy := im.Stream != nil && !im.Replace && !im.Merge && im.Into == nil
 	if cmd.CLI.Bool("may-evict") || newEvictionConsent(cmd, placed).always && !needsCopy {
 		im.Evict = func(context.Context) error { return nil } // the cluster has its policy
 	}
