@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/census"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -78,8 +79,8 @@ func (c *Client) checkQuota(ctx context.Context, m placement.Map, prefix string)
 	if r.Policy(m.Settings.Policy()) == rule.NoEviction {
 		effect = "writes would fail"
 	}
-	return op.Invalid("rule", "%s at once: the prefix %q has %.1f MiB, of which %.1f MiB exceed the groups' shares of its quota, %s; raise the quota, or use --force",
-		effect, r.Prefix, float64(total)/(1<<20), float64(excess)/(1<<20), placement.FormatSize(r.MaxBytes))
+	return op.Invalid("rule", "%s at once: the rule for %s has %.1f MiB, of which %.1f MiB exceed the groups' shares of its quota, %s; raise the quota, or use --force",
+		effect, database.Quote(r.Prefix), float64(total)/(1<<20), float64(excess)/(1<<20), placement.FormatSize(r.MaxBytes))
 }
 
 func (c *Client) measure(ctx context.Context, o op.MeasureRule) (bytes int64, err error) {

@@ -3,11 +3,12 @@ package op
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
 )
 
-// RuleStatuses sums up what the replicas report. It returns the rules in their order, and then the keys without a rule. Evict is
-// always the name of the policy that applies.
+// RuleStatuses sums up what the replicas report. It returns the rules in their order, those of databases from 16 on behind them by
+// number, and last the keys without a rule. Evict is always the name of the policy that applies.
 func RuleStatuses(rules []rule.Rule, cluster rule.Policy, nodes []NodeStatus) []rule.Status {
 	all := make([]rule.Status, len(rules), len(rules)+1)
 	for i, r := range rules {
@@ -36,7 +37,16 @@ func RuleStatuses(rules []rule.Rule, cluster rule.Policy, nodes []NodeStatus) []
 			all[i].Evicted += n
 		}
 	}
+	slices.SortStableFunc(all[:len(rules)], func(a, b rule.Status) int { return highDatabaseOf(a.Prefix) - highDatabaseOf(b.Prefix) })
 	return all
+}
+
+// highDatabaseOf returns 0 for a prefix in a low database.
+func highDatabaseOf(prefix string) int {
+	if db, _ := database.Split([]byte(prefix)); db >= database.LowCount {
+		return db
+	}
+	return 0
 }
 
 // ReplicasByGroup returns the replicas of each group. The first one has applied the most entries.

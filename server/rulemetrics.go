@@ -2,13 +2,15 @@ package server
 
 import (
 	"cmp"
+	"fmt"
 	"sync"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
 
-// The metrics of rules. They have no label for the group, since 256 rules in each would be too many series. A sum over all nodes counts
+// The metrics of rules. They have no label for the group, so the limit on rules bounds the series. A sum over all nodes counts
 // everything once: hits and misses come from all replicas, and the rest from leaders.
 
 var (
@@ -88,6 +90,9 @@ func growth(before, now uint64) uint64 {
 func ruleLabel(s rule.Status) string {
 	if s.Default {
 		return "(default)"
+	}
+	if db, name := database.Split([]byte(s.Prefix)); db >= database.LowCount {
+		return fmt.Sprintf("(database %d)%s", db, labelOf(string(name)))
 	}
 	return cmp.Or(labelOf(s.Prefix), "(empty)")
 }

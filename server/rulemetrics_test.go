@@ -2,10 +2,15 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 
+	"github.com/gomodule/redigo/redis"
+
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -65,5 +70,38 @@ func TestNodesTogetherReportEachRuleOnce(t *testing.T) {
 	})
 	if got := sumOfSeries(t, text, `rule_quota_used_ratio{policy="noeviction",rule="jobs:"}`); got <= 0 || got > 0.01 {
 		t.Errorf("the rule uses %v of its quota, want a little", got)
+	}
+}
+
+// One of the four nodes has no replica.
+func TestEveryNodeShowsAHighDatabase(t *testing.T) {
+	t.Parallel()
+	cluster := NewLocal(t, LocalConfig{Nodes: 4, Groups: 1})
+	c, err := client.New(t.Context(), client.Config{Endpoints: cluster.Endpoints(), AttemptTimeout: localPatience})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	err = errors.Join(c.SetConfig(t.Context(), "databases", "300"), c.SetRule(t.Context(), rule.Rule{Prefix: string(database.Prefix(200))}, false))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, address := range cluster.Redis() {
+		conn, err := redis.Dial("tcp", address, redis.DialDatabase(200))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		_, err = conn.Do("SET", i, "v")
+		size, _ := redis.Int(conn.Do("DBSIZE"))
+		info, _ := redis.String(conn.Do("INFO", "keyspace"))
+		if size != i+1 || !strings.Contains(info, fmt.Sprint("db200:keys=", i+1)) {
+			t.Errorf("node %d: %v, DBSIZE %d, %q; want %d keys", i+1, err, size, info, i+1)
+		}
+	}
+	awaitSums(t, cluster.runningLocked(), map[string]float64{`rule_keys{rule="(database 200)"}`: 4})
+	nodes, err := c.Status(t.Context())
+	if got := newDashboardMemory(cluster.runningLocked()[0].Map(), nodes).Databases; len(got) != 300 || got[200] != 4 {
+		t.Errorf("the dashboard has %v, %v; want 4 keys in database 200 of 300", got, err)
 	}
 }

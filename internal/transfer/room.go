@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/op"
@@ -173,7 +174,7 @@ type Shortage struct {
 func (s *Shortage) Problem() string {
 	what := ErrTooSmall.Error()
 	if s.Quota != nil {
-		what = fmt.Sprintf("the quota of %q is too small", s.Quota.Prefix)
+		what = fmt.Sprintf("the quota of %s is too small", database.Quote(s.Quota.Prefix))
 	}
 	if s.Used == 0 {
 		return fmt.Sprintf("%s: group %d would get about %s, and has room for %s", what, s.Group, bytesize.Format(s.Need), bytesize.Format(s.Limit))

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
@@ -141,13 +142,13 @@ func (p *Plan) AddRules() (err error) {
 	for _, r := range p.backup.Rules {
 		if own, known := p.next.Rule(r.Prefix); known {
 			if own != r {
-				p.note("the cluster keeps its rule for %q; the backup has: %s", r.Prefix, placement.FormatRule(r))
+				p.note("the cluster keeps its rule for %s; the backup has: %s", database.Quote(r.Prefix), placement.FormatRule(r))
 			}
 			continue
 		}
 		if r.MaxBytes > p.next.Capacity() {
 			r.MaxBytes = p.next.Capacity()
-			p.note("the quota of %q is lowered to the cluster's memory", r.Prefix)
+			p.note("the quota of %s is lowered to the cluster's memory", database.Quote(r.Prefix))
 		}
 		if p.next, err = p.next.WithRule(r); err != nil {
 			return err
@@ -209,7 +210,7 @@ func (p *Plan) hasPrivate() bool {
 func (p *Plan) Apply(ctx context.Context, c *client.Client) (added placement.Private, err error) {
 	for _, r := range slices.Backward(p.Rules) {
 		if err := c.SetRule(ctx, r, true); err != nil {
-			return added, fmt.Errorf("the rule for %q: %w", r.Prefix, err)
+			return added, fmt.Errorf("the rule for %s: %w", database.Quote(r.Prefix), err)
 		}
 	}
 	for _, s := range p.Settings {

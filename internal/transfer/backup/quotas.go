@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -34,13 +35,13 @@ func (p *Plan) FitQuotas(r Records) error {
 		restored, found := slices.BinarySearchFunc(p.Rules, prefix, rule.ComparePrefix)
 		switch {
 		case !found:
-			return fmt.Errorf("the cluster's quota for %q is too small for the backup; raise it to %s: %w", prefix, placement.FormatSize(need), client.ErrConditionNotMet)
+			return fmt.Errorf("the cluster's quota for %s is too small for the backup; raise it to %s: %w", database.Quote(prefix), placement.FormatSize(need), client.ErrConditionNotMet)
 		case need > p.next.Capacity():
 			p.Rules[restored].MaxBytes = 0
-			p.note("the quota of %q is not restored: its records would not fit", prefix)
+			p.note("the quota of %s is not restored: its records would not fit", database.Quote(prefix))
 		default:
 			p.Rules[restored].MaxBytes = need
-			p.note("the quota of %q is raised to %s, so that its records fit into each group's share", prefix, placement.FormatSize(need))
+			p.note("the quota of %s is raised to %s, so that its records fit into each group's share", database.Quote(prefix), placement.FormatSize(need))
 		}
 	}
 	return nil

@@ -28,7 +28,8 @@ func ruleCommand(con *console.Console) *cli.Command {
 		Name:  "rule",
 		Usage: "give a key prefix its own eviction policy and quota",
 		Description: `A key follows the rule with the longest matching prefix in its database. Other keys follow the
-setting maxmemory-policy. A cluster can have 256 rules. Needs feature level 42.
+setting maxmemory-policy. A cluster can have a rule for each database, and 256 for prefixes.
+Needs feature level 42.
 
 Examples:
   ringraft rule set cache: --evict lru --max-bytes 64MiB
@@ -43,6 +44,7 @@ A prefix at its quota evicts its own keys. If it cannot, its writes fail with OO
 Examples:
   ringraft rule set cache: --evict lru --max-bytes 64MiB
   ringraft rule set --db 2 --evict never --no-flush
+  ringraft rule set --db 200 --evict lru --max-bytes 64MiB
   ringraft rule set codes: --no-redelivery
   ringraft rule set bull: --no-flush=false`,
 				Flags: flags(
@@ -57,7 +59,7 @@ Examples:
 				Name: "list", Usage: "show the rules and their usage",
 				Description: `The last row has the keys without a rule. Hits, misses and evictions count from the start of each node.
 
-JSON: {"prefix","default","evict","max_bytes","no_flush","no_redelivery","keys","bytes","hits","misses","evicted"}
+JSON: {"prefix","database","default","evict","max_bytes","no_flush","no_redelivery","keys","bytes","hits","misses","evicted"}
 for each row.
 
 Examples:
@@ -133,9 +135,12 @@ func setRule(ctx context.Context, cmd *console.Invocation, args []string) error 
 		err = cmd.Client.SetRule(ctx, r, force)
 	}
 	if err != nil {
-		return fmt.Errorf("setting the rule for %s: %w", console.Quoted(r.Prefix), err)
+		return fmt.Errorf("setting the rule for %s: %w", database.Quote(r.Prefix), err)
 	}
-	cmd.Note("rule for %s: %s", console.Quoted(r.Prefix), placement.FormatRule(r))
+	cmd.Note("rule for %s: %s", database.Quote(r.Prefix), placement.FormatRule(r))
+	if db, _ := database.Split([]byte(r.Prefix)); db >= m.Settings.NumDatabases() {
+		cmd.Note("clients cannot select database %d yet; run ringraft cluster config set databases %d", db, database.Count)
+	}
 	return nil
 }
 
@@ -148,11 +153,12 @@ func removeRule(ctx context.Context, cmd *console.Invocation, args []string) err
 	if err == nil && !existed {
 		err = client.ErrNotFound
 	}
-	return console.Wrapf(err, "removing the rule for %s", console.Quoted(prefix))
+	return console.Wrapf(err, "removing the rule for %s", database.Quote(prefix))
 }
 
 type ruleDocument struct {
 	Prefix       string `json:"prefix"`
+	Database     int    `json:"database"` // of Prefix
 	Default      bool   `json:"default"`
 	Evict        string `json:"evict"`
 	MaxBytes     int64  `json:"max_bytes"`
@@ -177,7 +183,8 @@ func listRules(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		}
 	}
 	doc := func(s rule.Status) any {
-		return ruleDocument{s.Prefix, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, s.Usage}
+		db, _ := database.Split([]byte(s.Prefix))
+		return ruleDocument{s.Prefix, db, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, s.Usage}
 	}
 	err = console.PrintEach(cmd, "listing the rules", all, doc, "PREFIX\tEVICT\tQUOTA\tFLUSH\tKEYS\tBYTES\tHITS\tMISSES\tEVICTED\tREDELIVERY", ruleRow)
 	if err != nil {
@@ -188,11 +195,13 @@ func listRules(ctx context.Context, cmd *console.Invocation, _ []string) error {
 
 func ruleRow(s rule.Status) string {
 	prefix, quota, flush := console.Escape(s.Prefix), "-", "yes"
-	switch {
+	switch db, name := database.Split([]byte(s.Prefix)); {
 	case s.Default:
 		prefix = "(no rule)"
 	case s.Prefix == "":
 		prefix = "(database 0)"
+	case db >= database.LowCount:
+		prefix = fmt.Sprintf("(database %d)%s", db, console.Escape(string(name)))
 	}
 	if s.MaxBytes != 0 {
 		quota = bytesize.Format(s.MaxBytes)

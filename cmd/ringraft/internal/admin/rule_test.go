@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
 // listedRules waits until the counts are complete.
@@ -108,5 +109,22 @@ func TestNoRedeliveryLastsUntilItIsLifted(t *testing.T) {
 		if o.Code != console.ExitDone || got != step.want {
 			t.Errorf("%s: %+v, and no_redelivery is %v, want %v", step.flag, o, got, step.want)
 		}
+	}
+}
+
+func TestRulesOfHighDatabasesAreListedByNumber(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	for _, db := range []string{"100", "20"} {
+		s.Run(t, "rule", "set", "--db", db, "--evict", "lru").Check(t, console.ExitDone, "", "cannot select database "+db)
+	}
+	importKilos(t, s, "@db20:", 1)
+	s.Run(t, "set", string(database.Key(100, []byte("k"))), "v")
+	got := listedRules(t, s)
+	if len(got) != 3 || got[0].Database != 20 || got[0].Keys != 0 || got[1].Keys != 1 || got[2].Keys != 1 {
+		t.Errorf("got %+v, want a key in database 100, and one without a rule", got)
+	}
+	if table := s.Run(t, "rule", "list").Out; !strings.Contains(table, "\n(database 20) ") {
+		t.Errorf("the table lacks database 20:\n%s", table)
 	}
 }

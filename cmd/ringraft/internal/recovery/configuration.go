@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/transfer/backup"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
@@ -100,7 +101,7 @@ func (doc configurationDocument) lines(suffix string) (lines []any) {
 	}
 	add("users", doc.Users, strconv.Quote)
 	add("settings", slices.Sorted(maps.Keys(doc.Settings)), func(name string) string { return name + " " + doc.Settings[name] })
-	add("rules", doc.Rules, strconv.Quote)
+	add("rules", doc.Rules, database.Quote)
 	if doc.Revoked > 0 {
 		lines = append(lines, fmt.Sprintf("certificate revocations%s: %d", suffix, doc.Revoked))
 	}

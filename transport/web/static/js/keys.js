@@ -18,12 +18,23 @@ let scan = new Scan({ db: -1, q: "", from: "" });
 let scanning = false;
 /** The start of the previous page, by the address of a page. @type {Map<string, string>} */
 const previous = new Map();
-const databases = Array.from({ length: 16 }, (_, db) => make("option", { value: db }, `db ${db}`));
+/** @type {HTMLElement[]} */
+const databases = [];
+const mostDatabases = 1024;
+
+/** Extends the menu to a number of databases. @param {number} wanted */
+function offerDatabases(wanted) {
+  for (let db = databases.length; db < Math.min(wanted, mostDatabases); db++) {
+    databases.push(make("option", { value: db }, `db ${db}`));
+    $("database").append(databases[db]);
+  }
+}
 
 /** @param {URLSearchParams} parameters @param {AbortSignal} left */
 export function open(parameters, left) {
   const search = { db: Number(parameters.get("db")), q: parameters.get("q") ?? "", from: parameters.get("from") ?? "" };
   const key = parameters.get("key"), list = link("keys", search);
+  offerDatabases(search.db + 1);
   control("database").value = String(search.db);
   control("pattern").value = search.q;
   if (list === link("keys", scan.search)) drawList();
@@ -38,6 +49,7 @@ export function open(parameters, left) {
 
 /** @param {import("./live.js").State} state */
 export function draw(state) {
+  offerDatabases(state.memory.databases.length);
   state.memory.databases.forEach((keys, db) => say(databases[db], keys ? `db ${db} (${count(keys)})` : `db ${db}`));
 }
 
@@ -105,7 +117,7 @@ function submit(event) {
   location.assign(link("keys", scan.search));
 }
 
-$("database").append(...databases);
+offerDatabases(16);
 $("search").onsubmit = $("database").onchange = submit;
 $("scan-more").onclick = advance;
 $("previous-keys").onclick = () => location.assign(link("keys", { ...scan.search, from: previous.get(link("keys", scan.search)) ?? "" }));

@@ -7,7 +7,7 @@ import { $, bar, control, make, rows, say, tag, update } from "./dom.js";
 import { clock, count, latency, percent, period, plural, size, sum } from "./format.js";
 import { findLargest } from "./largest.js";
 import { followLoad, hitRate } from "./load.js";
-import { link, searchFor, splitDatabase } from "./route.js";
+import { link, readable, searchFor, splitDatabase } from "./route.js";
 
 /** @import { ClusterNode, Rule, State } from "./live.js" */
 /** @typedef {{key?: string, key_base64?: string}} NativeKey */
@@ -56,7 +56,7 @@ function nodeCard(node, master) {
 function keyLink(native) {
   const key = escaped(decode({ text: native.key, bytes: native.key_base64 }));
   const { db, name } = splitDatabase(key);
-  return make("a", { class: "code", href: link("keys", { db, key: name }) }, key);
+  return make("a", { class: "code", href: link("keys", { db, key: name }) }, readable(key));
 }
 
 /** @param {State["slow"][number]} request */
@@ -78,12 +78,13 @@ function drawArchive(archive) {
 
 /** @param {Rule} rule @param {State["memory"]} memory */
 function ruleRow(rule, memory) {
-  const { db, name } = splitDatabase(escaped(fromText(rule.prefix)));
+  const prefix = escaped(fromText(rule.prefix));
+  const { db, name } = splitDatabase(prefix);
   const limit = rule.max_bytes || memory.capacity, hits = hitRate(rule);
   const refusesSoon = rule.evict === "noeviction" && rule.bytes > 0.9 * limit; // a full cache is normal
   const rest = memory.rules.length > 1 ? "All other keys" : "All keys";
   return [
-    rule.default ? rest : make("a", { class: "code", href: link("keys", { db, q: searchFor(name) }) }, rule.prefix || "(database 0)"),
+    rule.default ? rest : make("a", { class: "code", href: link("keys", { db, q: searchFor(name) }) }, readable(prefix) || "(database 0)"),
     make("span", {}, tag(rule.evict), " ", rule.no_flush ? tag("no flush") : "", " ", rule.no_redelivery ? tag("no redelivery") : ""),
     make("span", { class: "usage" }, bar(rule.bytes, limit, refusesSoon ? "bad" : ""), `${size(rule.bytes)} of ${size(limit)}${rule.max_bytes ? "" : " shared"}`),
     count(rule.keys), hits === null ? "–" : percent(hits), count(rule.evicted),

@@ -12,11 +12,16 @@ export function route() {
   return { page, parameters: new URLSearchParams(query) };
 }
 
-/** Splits the name that native clients use. @param {string} key */
+const highPrefix = /^\\x00ringraft\\x00\\x00\\x00@db(\d+):/;
+
+/** Splits the name that native clients use. @param {string} key escaped */
 export function splitDatabase(key) {
-  const [mark = "", db = 0] = key.match(/^@db([1-9]|1[0-5]):/) ?? [];
+  const [mark = "", db = 0] = key.match(/^@db([1-9]|1[0-5]):/) ?? key.match(highPrefix) ?? [];
   return { db: Number(db), name: key.slice(mark.length) };
 }
+
+/** Puts the number of a database from 16 on in the place of its prefix. @param {string} key escaped */
+export const readable = (key) => key.replace(highPrefix, "(database $1)");
 
 /** Returns the search for a prefix, in which a star is no wildcard. @param {string} prefix escaped */
 export const searchFor = (prefix) => prefix.replaceAll("*", "\\x2a");
