@@ -114,7 +114,7 @@ type ReplicaStatus struct {
 	// Databases divides Keys and Expiring. It is nil if all keys are in database 0.
 	Databases *DatabaseCounts `codec:"databases,omitempty"`
 	// HighDatabases continues it from database 16 on. It is nil if these have no keys.
-	HighDatabases *KeyCounts `codec:"high_databases,omitempty"`
+	HighDatabases *[]DatabaseCount `codec:"high_databases,omitempty"`
 
 	Protected    int64 `codec:"protected"`     // the part of Bytes that is never evicted
 	Sessions     int64 `codec:"sessions"`      // with those that have ended but are not yet removed
@@ -166,8 +166,11 @@ type ReplicaStatus struct {
 // DatabaseCounts has the number of keys in each of the first 16 databases of Redis clients.
 type DatabaseCounts [16]KeyCount
 
-// KeyCounts has the number of keys by database. It leaves out empty databases.
-type KeyCounts map[int]KeyCount
+// DatabaseCount is the number of keys in one database. Lists of them ascend by DB, and leave out empty databases.
+type DatabaseCount struct {
+	DB int `codec:"db"`
+	KeyCount
+}
 
 // KeyCount is a number of keys.
 type KeyCount struct {

@@ -113,15 +113,17 @@ func (rs *records) shedSlots(splitIsDone bool) *slotSet {
 }
 
 // CountKeys counts the keys of the databases from first to last, as [FSM.Stats] does. withoutLeaving is as [Stats.WithoutLeaving].
-func (f *FSM) CountKeys(first, last int, withoutLeaving bool) op.KeyCounts {
+func (f *FSM) CountKeys(first, last int, withoutLeaving bool) []op.DatabaseCount {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s := f.state
 	omitted := s.records.shedSlots(withoutLeaving)
-	counts := op.KeyCounts{}
-	for db := max(first, 0); db <= last && db < len(s.records.databases.byNumber); db++ {
+	first = max(first, 0)
+	last = min(last, len(s.records.databases.byNumber)-1)
+	var counts []op.DatabaseCount
+	for db := first; db <= last; db++ {
 		if n := s.records.countKeys(db, omitted); n.Keys > 0 {
-			counts[db] = n
+			counts = append(counts, op.DatabaseCount{DB: db, KeyCount: n})
 		}
 	}
 	return counts

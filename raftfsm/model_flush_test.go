@@ -50,7 +50,10 @@ func (m *model) checkCounts(t *rapid.T, f *FSM) {
 			want[db].Expiring++
 		}
 	}
-	counts := f.CountKeys(0, database.Count-1, false)
+	var counts [database.Count]op.KeyCount
+	for _, count := range f.CountKeys(0, database.Count-1, false) {
+		counts[count.DB] = count.KeyCount
+	}
 	for db := range want {
 		if counts[db] != want[db] {
 			t.Fatalf("database %d has %v, want %v", db, counts[db], want[db])

@@ -49,10 +49,10 @@ func (d *dashboardMemory) add(r *op.ReplicaStatus) {
 	if r.HighDatabases == nil {
 		return
 	}
-	for db, count := range *r.HighDatabases {
-		for len(d.Databases) <= db { // the setting was lowered
+	for _, count := range *r.HighDatabases {
+		for len(d.Databases) <= count.DB { // the setting was lowered
 			d.Databases = append(d.Databases, 0)
 		}
-		d.Databases[db] += count.Keys
+		d.Databases[count.DB] += count.Keys
 	}
 }

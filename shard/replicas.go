@@ -85,13 +85,13 @@ func (r *Replicas) Release(group, id uint64) {
 // true, they also show all acknowledged writes, which needs a lease. ok is false if that is not possible before ctx ends.
 func (r *Replicas) CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64) (counts op.DatabaseCounts, ok bool) {
 	low, ok := r.CountDatabases(ctx, group, fresh, bound, 0, len(counts)-1)
-	for db, count := range low {
-		counts[db] = count
+	for _, count := range low {
+		counts[count.DB] = count.KeyCount
 	}
 	return counts, ok
 }
 
 // CountDatabases is [Replicas.CountKeys] for the databases from first to last.
-func (r *Replicas) CountDatabases(ctx context.Context, group uint64, fresh bool, bound uint64, first, last int) (counts op.KeyCounts, ok bool) {
+func (r *Replicas) CountDatabases(ctx context.Context, group uint64, fresh bool, bound uint64, first, last int) (counts []op.DatabaseCount, ok bool) {
 	return r.reader.CountKeys(ctx, group, fresh, bound, first, last)
 }

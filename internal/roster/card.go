@@ -42,12 +42,12 @@ type Claim struct {
 type Figures struct {
 	Progress Progress `codec:"progress"`
 
-	Applied       uint64             `codec:"applied"`          // the index that the counts show
-	Locked        bool               `codec:"locked,omitempty"` // they may lack a prepared transaction
-	Keys          int64              `codec:"keys"`
-	Expiring      int64              `codec:"expiring"`
-	Databases     *op.DatabaseCounts `codec:"databases,omitempty"`      // nil if all keys are in database 0
-	HighDatabases *op.KeyCounts      `codec:"high_databases,omitempty"` // see op.ReplicaStatus
+	Applied       uint64              `codec:"applied"`          // the index that the counts show
+	Locked        bool                `codec:"locked,omitempty"` // they may lack a prepared transaction
+	Keys          int64               `codec:"keys"`
+	Expiring      int64               `codec:"expiring"`
+	Databases     *op.DatabaseCounts  `codec:"databases,omitempty"`      // nil if all keys are in database 0
+	HighDatabases *[]op.DatabaseCount `codec:"high_databases,omitempty"` // see op.ReplicaStatus
 }
 
 // Progress says how much of a group's log its replicas have stored.

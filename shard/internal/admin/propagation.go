@@ -139,7 +139,7 @@ func (a *Server) awaitLeadersAt(ctx context.Context, node string, epoch uint64) 
 	for try := 0; a.reaches(node); try++ {
 		var led []uint64
 		behind := false
-		for _, r := range a.Statuses(ctx, []string{node})[0].Replicas {
+		for _, r := range a.BriefStatuses(ctx, []string{node})[0].Replicas {
 			if r.Role == health.RoleLeader {
 				led = append(led, r.Group)
 				behind = behind || r.Rules != nil && r.Rules.Epoch < epoch

@@ -31,27 +31,28 @@ const maxClusterOps = 32
 
 // Config has the dependencies of [New].
 type Config struct {
-	Self       string
-	Context    context.Context // ends with the node
-	Log        *slog.Logger
-	ClusterID  func() string
-	Peers      *peercall.Client
-	Health     *health.Monitor
-	Master     *metagroup.Master
-	Archiving  *backup.Archive
-	Copies     *copies.Store
-	Backups    *backup.Coordinator
-	Restores   *backup.Restorer
-	Verifiers  *login.Verifiers
-	Do         group.Do
-	Map        func() *placement.Map
-	Meta       func() *metagroup.Replica
-	Handover   func(group uint64) *duties.Handover // nil if there is no replica here
-	Leader     func(group uint64) string
-	ChangeMap  func(context.Context, meta.Command) meta.Result
-	Statuses   func(ctx context.Context, nodes []string) []op.NodeStatus
-	WallTime   func() time.Time
-	OwnHotKeys func() op.NodeHotKeys // may be nil
+	Self          string
+	Context       context.Context // ends with the node
+	Log           *slog.Logger
+	ClusterID     func() string
+	Peers         *peercall.Client
+	Health        *health.Monitor
+	Master        *metagroup.Master
+	Archiving     *backup.Archive
+	Copies        *copies.Store
+	Backups       *backup.Coordinator
+	Restores      *backup.Restorer
+	Verifiers     *login.Verifiers
+	Do            group.Do
+	Map           func() *placement.Map
+	Meta          func() *metagroup.Replica
+	Handover      func(group uint64) *duties.Handover // nil if there is no replica here
+	Leader        func(group uint64) string
+	ChangeMap     func(context.Context, meta.Command) meta.Result
+	Statuses      func(ctx context.Context, nodes []string) []op.NodeStatus
+	BriefStatuses func(ctx context.Context, nodes []string) []op.NodeStatus // without the usage of each rule
+	WallTime      func() time.Time
+	OwnHotKeys    func() op.NodeHotKeys // may be nil
 }
 
 // Server serves cluster operations.

@@ -28,9 +28,7 @@ func newSettings(g *group.Group) (want op.GroupSettings, differ bool) {
 	if want.Compact && m.Undivided(g.ID) {
 		want.MaxBytes = min(want.MaxBytes, have.MaxBytes) // the group has lowered it by what the other half took
 	}
-	if len(m.Rules) > 0 {
-		want.Rules = op.NewGroupRules(m.Rules, m.NumSlots(g.ID)).WithQuotas(m.QuotasOf(g.ID))
-	}
+	want.Rules = g.RulesIn(m)
 	return want, want.Packed() != have.Packed() || want.Rules != have.Rules
 }
 

@@ -69,6 +69,8 @@ type Group struct {
 	// ahead is when this node last found the time of the group ahead of its clock; nil if it never did.
 	ahead  atomic.Pointer[moment]
 	cancel context.CancelFunc
+
+	rules atomic.Pointer[encodedRules] // see RulesIn
 }
 
 // New returns a replica with an empty state. Its caller creates the parts behind the hooks, and then starts it.

@@ -120,7 +120,7 @@ func (g *Group) Stats() raftfsm.Stats {
 }
 
 // CountKeys counts the keys of the databases from first to last, as Stats does.
-func (g *Group) CountKeys(first, last int) op.KeyCounts {
+func (g *Group) CountKeys(first, last int) []op.DatabaseCount {
 	end, known := EndOfSplit(g.FSM.Lineage(), g.Map(), g.ID)
 	return g.FSM.CountKeys(first, last, known && end.Gone)
 }

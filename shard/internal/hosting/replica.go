@@ -100,16 +100,17 @@ func (mg *Manager) start(r *Replica) error {
 	return nil
 }
 
-// Status describes the replica. Without withRules, its op.RuleReport has only Applying.
+// Status describes the replica. Without withRules, its op.RuleReport lists no rules.
 func (r *Replica) Status(withRules bool) op.ReplicaStatus {
 	s := r.Group.Status()
-	if !s.Cold {
-		s.Fallbacks = r.Reads.Fallbacks.Load()
+	if s.Cold {
+		return s
 	}
-	if !s.Cold && withRules {
+	s.Fallbacks = r.Reads.Fallbacks.Load()
+	if withRules {
 		s.Rules = r.Group.FSM.Rules()
-		s.Rules.Epoch = duties.SettingsEpoch(r.Group)
 	}
+	s.Rules.Epoch = duties.SettingsEpoch(r.Group)
 	return s
 }
 

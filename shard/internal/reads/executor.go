@@ -79,7 +79,7 @@ func (rd *Reader) Stamp(keys [][]byte) uint64 {
 }
 
 // CountKeys implements shard.Replicas.CountDatabases.
-func (rd *Reader) CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64, first, last int) (counts op.KeyCounts, ok bool) {
+func (rd *Reader) CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64, first, last int) (counts []op.DatabaseCount, ok bool) {
 	r := rd.Replicas.Reads(group)
 	if r == nil || !r.group.Raft.CaughtUp() {
 		return counts, false

@@ -23,7 +23,7 @@ const replicaPatience = 30 * time.Millisecond
 type LocalCounts interface {
 	Applied(group uint64) uint64
 	Lost(group uint64) bool
-	CountDatabases(ctx context.Context, group uint64, fresh bool, bound uint64, first, last int) (counts op.KeyCounts, ok bool)
+	CountDatabases(ctx context.Context, group uint64, fresh bool, bound uint64, first, last int) (counts []op.DatabaseCount, ok bool)
 }
 
 // Counter counts the keys of the cluster.
@@ -35,7 +35,7 @@ type Counter struct {
 
 // Counts are the numbers of keys.
 type Counts struct {
-	Databases op.KeyCounts
+	Databases map[int]op.KeyCount // without empty ones
 	// Undivided is true if a node with release 1.0.0 has counted a group. Its keys all count for database 0.
 	Undivided bool
 	// Leaderless are the groups whose leader was asked in vain. Their most recent replica counts instead.
@@ -53,18 +53,14 @@ func (c *Counts) add(db int, count op.KeyCount) {
 	}
 }
 
-func (c *Counts) addAll(group op.KeyCounts) {
-	if c.first == c.last {
-		c.add(c.first, group[c.first])
-		return
-	}
-	for db, count := range group {
-		c.add(db, count)
+func (c *Counts) addAll(group []op.DatabaseCount) {
+	for _, count := range group {
+		c.add(count.DB, count.KeyCount)
 	}
 }
 
 // addReport adds the counts that another node has sent.
-func (c *Counts) addReport(low *op.DatabaseCounts, high *op.KeyCounts) {
+func (c *Counts) addReport(low *op.DatabaseCounts, high *[]op.DatabaseCount) {
 	for db, count := range low {
 		c.add(db, count)
 	}
@@ -75,7 +71,7 @@ func (c *Counts) addReport(low *op.DatabaseCounts, high *op.KeyCounts) {
 
 // Count counts the keys of a database in some groups for a connection, at its read level.
 func (c Counter) Count(ctx context.Context, db int, groups []uint64, session caller.Options) Counts {
-	return c.count(ctx, Counts{Databases: op.KeyCounts{}, first: db, last: db}, groups, session)
+	return c.count(ctx, Counts{Databases: map[int]op.KeyCount{}, first: db, last: db}, groups, session)
 }
 
 func (c Counter) count(ctx context.Context, counts Counts, groups []uint64, session caller.Options) Counts {
@@ -87,7 +83,7 @@ func (c Counter) count(ctx context.Context, counts Counts, groups []uint64, sess
 // Recent is Count for statistics of all databases: it may lack other clients' writes of the last second.
 // It asks nobody, unless the connection has just written. It leaves out groups that have neither a majority nor a usable replica here.
 func (c Counter) Recent(ctx context.Context, groups []uint64, session caller.Options) Counts {
-	counts := Counts{Databases: op.KeyCounts{}, last: database.Count - 1}
+	counts := Counts{Databases: map[int]op.KeyCount{}, last: database.Count - 1}
 	if c.Roster == nil || session.Level == op.Linearizable {
 		return c.count(ctx, counts, groups, session)
 	}

@@ -24,8 +24,8 @@ func (n *countedNode) Reachable(string) bool       { return true }
 func (n *countedNode) Lost(uint64) bool            { return false }
 func (n *countedNode) Applied(group uint64) uint64 { return group % 2 }
 
-func (n *countedNode) CountDatabases(_ context.Context, group uint64, fresh bool, _ uint64, _, _ int) (op.KeyCounts, bool) {
-	return op.KeyCounts{0: {Keys: 100}}, group == 1 && (n.leased || !fresh)
+func (n *countedNode) CountDatabases(_ context.Context, group uint64, fresh bool, _ uint64, _, _ int) ([]op.DatabaseCount, bool) {
+	return []op.DatabaseCount{{KeyCount: op.KeyCount{Keys: 100}}}, group == 1 && (n.leased || !fresh)
 }
 
 func (n *countedNode) status(_ context.Context, node string) op.NodeStatus {
