@@ -11,6 +11,7 @@ type byNumber struct{ partitions, ranked, revision int }
 
 func (b *byNumber) Partitions() int  { return b.partitions }
 func (b *byNumber) Revision() uint64 { return uint64(b.revision) }
+
 func (b *byNumber) policyOf(i int) Policy {
 	if i%3 == 0 {
 		return TTL

@@ -29,7 +29,8 @@ func TestHighDatabasesWaitForTheirLevel(t *testing.T) {
 
 func TestKeysOfHighDatabasesAreOrdinaryKeys(t *testing.T) {
 	key := database.Key(200, []byte("{tag}k"))
-	if reserved := string(AttachedKey(0, MediaKind, nil)[:attachedHead-1]); !strings.HasPrefix(string(key), reserved+"@") || strings.Contains(kindLetters, "@") {
+	reserved := string(AttachedKey(0, MediaKind, nil)[:attachedHead-1])
+	if !strings.HasPrefix(string(key), reserved+"@") || strings.Contains(kindLetters, "@") {
 		t.Errorf("an earlier release may have stored %q", key)
 	}
 	for _, hash := range []Hash{XXHash, RedisHash} {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/compat"
@@ -208,10 +210,8 @@ func (p *Plan) hasPrivate() bool {
 // Apply changes the cluster, and returns what it has added of p.Private. No key falls under the wrong rule meanwhile: longer prefixes come
 // first, and then the policy. Users come last and in one step, since they can lock the client out.
 func (p *Plan) Apply(ctx context.Context, c *client.Client) (added placement.Private, err error) {
-	for _, r := range slices.Backward(p.Rules) {
-		if err := c.SetRule(ctx, r, true); err != nil {
-			return added, fmt.Errorf("the rule for %s: %w", database.Quote(r.Prefix), err)
-		}
+	if err := p.applyRules(ctx, c); err != nil {
+		return added, err
 	}
 	for _, s := range p.Settings {
 		if err := c.SetConfig(ctx, s.Name, s.Value); err != nil {
@@ -222,4 +222,28 @@ func (p *Plan) Apply(ctx context.Context, c *client.Client) (added placement.Pri
 		return added, nil
 	}
 	return c.RestorePrivate(ctx, p.Private)
+}
+
+// databasesAtOnce is how many databases get their rules at the same time. Each rule waits for a tick of the leaders.
+const databasesAtOnce = 32
+
+func (p *Plan) applyRules(ctx context.Context, c *client.Client) error {
+	var byDatabase [database.Count][]rule.Rule
+	for _, r := range slices.Backward(p.Rules) {
+		db, _ := database.Split([]byte(r.Prefix))
+		byDatabase[db] = append(byDatabase[db], r)
+	}
+	changes, ctx := errgroup.WithContext(ctx)
+	changes.SetLimit(databasesAtOnce)
+	for _, rules := range &byDatabase {
+		changes.Go(func() error {
+			for _, r := range rules {
+				if err := c.SetRule(ctx, r, true); err != nil {
+					return fmt.Errorf("the rule for %s: %w", database.Quote(r.Prefix), err)
+				}
+			}
+			return nil
+		})
+	}
+	return changes.Wait()
 }
