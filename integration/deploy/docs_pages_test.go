@@ -78,6 +78,14 @@ var pageHints = map[string][]hint{
 		{at: "6380 get greeting", repeat: true},
 		{at: "ringraft undo", as: withRedisCLI},
 	},
+	"docs/memory.md": {
+		{at: "config set databases", anew: true, program: needRealRedis, before: []string{
+			nodeForRedis, isHealthy, "ringraft set cart full", "ringraft export --format rdb > shop.rdb",
+		}},
+		{at: "acl setuser", before: []string{
+			"redis-cli config set requirepass the-password", "export REDISCLI_AUTH=the-password SHOP_PASSWORD=that-of-the-shop",
+		}, as: "%s && redis-cli --user shop --pass $SHOP_PASSWORD -n 5 get cart | grep full"},
+	},
 	"docs/migrate.md": {
 		{at: "migrate check", program: needRealRedis, before: []string{
 			"real_redis $((BASE + 49)) &", "REDIS=redis://127.0.0.1:$((BASE + 49))", "redis-cli -u $REDIS hset user:7 name ann", "redis-cli -u $REDIS set greeting hello",
