@@ -163,3 +163,15 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyMoreThan16DatabasesAreASetting(t *testing.T) {
+	for value, want := range map[string]string{"1": "", "16": "", "64": "64"} {
+		c, err := Load([]string{"--databases", value}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Settings["databases"]; got != want {
+			t.Errorf("databases %s: the setting is %q, want %q", value, got, want)
+		}
+	}
+}

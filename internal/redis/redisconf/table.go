@@ -6,6 +6,8 @@ import (
 	"log/syslog"
 	"math"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
 // This file has all directives of Redis and Valkey. After a change, run go test ./internal/redis/redisconf -run Docs -update.
@@ -55,7 +57,7 @@ func appliedRows() []row {
 
 		apply("maxmemory", "the process's [memory](sizing.md) may allow less", setting("maxmemory", memorySize)),
 		apply("maxmemory-policy", "LRM becomes LRU", setting("maxmemory-policy", policy)),
-		apply("databases", "up to 1,024. There are at least 16", setting("databases", databaseCount)),
+		apply("databases", "up to 1,024. There are at least 16", single(between(1, database.Count), setDatabases)),
 		apply("notify-keyspace-events", "", setting("notify-keyspace-events", eventLetters)),
 		apply("min-replicas-to-write min-slaves-to-write", "it counts the other nodes that this one reaches. A single node then takes no writes, as a Redis without replicas",
 			field(between(0, math.MaxInt32), func(c *Config) *int { return &c.MinReplicas })),

@@ -179,9 +179,12 @@ func addUser(c *Config, d directive) error {
 	return nil
 }
 
-func databaseCount(value string) (int, error) {
-	n, err := between(1, database.Count)(value)
-	return max(n, database.LowCount), err
+// setDatabases takes up to 16 as no directive. Nearly every redis.conf has one, which must not count as edited after an upgrade.
+func setDatabases(c *Config, n int) {
+	delete(c.Settings, "databases")
+	if n > database.LowCount {
+		c.Settings["databases"] = strconv.Itoa(n)
+	}
 }
 
 func facility(value string) (syslog.Priority, error) {
