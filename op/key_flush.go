@@ -27,6 +27,9 @@ func (o Flush) Slot(i int) uint16 { return o.Slots[i] }
 // Flushed returns Databases, and whether the keys are deleted one by one afterwards.
 func (o Flush) Flushed() (databases uint16, keyByKey bool) { return o.Databases, false }
 
+// FlushedHigh returns HighDatabase.
+func (o Flush) FlushedHigh() int { return o.HighDatabase }
+
 func (o Flush) Check(l Limits) *Error {
 	if len(o.Slots) == 0 {
 		return Invalid("slots", "there are none")
@@ -79,6 +82,9 @@ func (o NoteFlush) Check(l Limits) *Error { return checkFlushed(o.Databases, o.H
 
 // Flushed is as [Flush.Flushed].
 func (o NoteFlush) Flushed() (databases uint16, keyByKey bool) { return o.Databases, true }
+
+// FlushedHigh returns HighDatabase.
+func (o NoteFlush) FlushedHigh() int { return o.HighDatabase }
 
 func (o NoteFlush) AppendTo(b []byte) []byte {
 	return appendFlushed(appendUint(b, uint64(o.OnSlot)), o.Databases, o.HighDatabase)

@@ -108,13 +108,15 @@ func FlushesIn(index uint64, command []byte) (flushes []raftfsm.Flush) {
 }
 
 func flushOf(o op.Op) (f raftfsm.Flush, ok bool) {
-	switch o := o.(type) {
-	case op.Flush:
-		return raftfsm.Flush{Databases: o.Databases, HighDatabase: o.HighDatabase}, true
-	case op.NoteFlush:
-		return raftfsm.Flush{Databases: o.Databases, HighDatabase: o.HighDatabase, KeyByKey: true}, true
+	flush, ok := o.(interface {
+		Flushed() (uint16, bool)
+		FlushedHigh() int
+	})
+	if ok {
+		f.Databases, f.KeyByKey = flush.Flushed()
+		f.HighDatabase = flush.FlushedHigh()
 	}
-	return f, false
+	return f, ok
 }
 
 func databasesOf(f raftfsm.Flush) database.Set {
