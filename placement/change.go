@@ -118,10 +118,10 @@ func (m Map) WithFeatures(level uint64) (Map, error) {
 
 // put returns a copy of s with e at index i. It replaces the element there, or inserts e before it.
 func put[E any](s []E, i int, replace bool, e E) []E {
-	s = slices.Clone(s)
 	if !replace {
-		return slices.Insert(s, i, e)
+		return slices.Concat(s[:i], []E{e}, s[i:])
 	}
+	s = slices.Clone(s)
 	s[i] = e
 	return s
 }
