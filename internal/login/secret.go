@@ -54,5 +54,5 @@ func tag(key, salt []byte) []byte {
 
 // WarnOfShortPassword logs that a user was given a password below AdvisedLength.
 func WarnOfShortPassword(log *slog.Logger, user string) {
-	log.Warn("a short password is easy to guess; choose a longer one", "user", user, "advised_bytes", AdvisedLength)
+	log.Warn("a short password is easy to guess; choose one of 12 bytes or more", "user", user)
 }
