@@ -52,6 +52,7 @@ type Replica struct {
 	State      *meta.State
 	mapChanged tasks.Signal // the map has changed
 	management
+	snapshotEpoch uint64 // of the last snapshot that boundReplay has asked for
 
 	ctx        context.Context
 	stop       context.CancelFunc
@@ -96,6 +97,7 @@ func (m *Replica) runMaintenance() {
 		if err := m.maintain(); err != nil {
 			m.Log.Debug("cluster map not brought up to date yet", "err", err)
 		}
+		m.boundReplay()
 		select {
 		case <-m.ctx.Done():
 			return
@@ -103,6 +105,18 @@ func (m *Replica) runMaintenance() {
 		case <-m.mapChanged:
 		case <-time.After(consensus.UntilNext(2 * timing.Tick)):
 		}
+	}
+}
+
+// maxReplayedUsers is how many accounts the replay of the log may copy. That takes about a second.
+const maxReplayedUsers = 2_000_000
+
+// boundReplay takes snapshots earlier than other groups do, since each change of a user copies all of them.
+func (m *Replica) boundReplay() {
+	current := m.Map()
+	if (current.Epoch-m.snapshotEpoch)*uint64(len(current.Users)) > maxReplayedUsers && m.Raft.CaughtUp() {
+		m.snapshotEpoch = current.Epoch
+		m.Raft.Snapshot()
 	}
 }
 
