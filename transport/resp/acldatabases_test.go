@@ -162,6 +162,20 @@ func TestATenantFlushesItsDatabaseAtOnce(t *testing.T) {
 	})
 }
 
+func TestATenantFlushesOnlyItsDatabaseInTransactions(t *testing.T) {
+	forEachTenancy(t, func(x tenancy) {
+		c := dial(x.T, x.addr)
+		c.want("AUTH site x", "+OK")
+		got := c.transaction(fmt.Sprint("SELECT ", x.db), "DBSIZE", "SET k v", "KEYS *", "FLUSHDB", "GET k")
+		if want := "[+OK :0 +OK [k] +OK nil]"; got != want {
+			x.Errorf("got %s, want %s", got, want)
+		}
+		c.want("EVAL return(redis.pcall('flushdb')) 0", "+OK")
+		c.wantPrefix("EVAL return(redis.pcall('flushall')) 0", "-NOPERM")
+		x.admin.want("EXISTS secret @db3:secret", ":2")
+	})
+}
+
 func TestOtherProtocolsGiveATenantNothing(t *testing.T) {
 	forEachTenancy(t, func(x tenancy) {
 		u := x.node.Users().WithoutSecret("site")
