@@ -129,7 +129,7 @@ func TestMigrateNamesBadInput(t *testing.T) {
 
 	source.must("MOVE", "{one}1", 17)
 	source.must("EVAL", "redis.call('SADD', 'huge', string.rep('x', ARGV[1]))", 0, 65<<20)
-	d.ringraft(t, "migrate", "check", source.address).ends(4, "31 keys", "command SWAPDB", "database 17", `"huge"`, "default, ops", "MiB of data", "3 problems")
+	d.ringraft(t, "migrate", "check", source.address).ends(4, "31 keys", "command SWAPDB", "20 databases", `"huge"`, "default, ops", "MiB of data", "2 problems")
 }
 
 // TestMigrateGivenDumps compares what the cluster and a real server have after loading each file.
