@@ -75,6 +75,34 @@ func (rm *room) evictOverdue(first *int) bool {
 	return rm.command.evicts && rm.committedBytes() > rm.limit() && rm.evictNext()
 }
 
+// evictSteps is how many records one op.Evict removes at most.
+const evictSteps = 4096
+
+// evictDownTo is for op.Evict. It leaves the events of outboxes.
+func (rm *room) evictDownTo(keep int64, spareLong bool) (done bool) {
+	spared := 0
+	for range evictSteps {
+		if rm.committedBytes() <= keep {
+			return true
+		}
+		removed := rm.removeEnded()
+		if removed {
+			continue
+		}
+		victim, found := rm.victim(anyPartition)
+		switch {
+		case !found, victim.Stamp > rm.command.stampBefore, spared == lockedVictims:
+			return true
+		case spareLong && rm.records.partitions.sizeOf(&victim) > op.MaxValueLimit:
+			rm.records.use(victim.Slot, bytes.Clone(victim.Key))
+			spared++
+		default:
+			rm.records.evictRecord(&victim)
+		}
+	}
+	return false
+}
+
 // evictable returns how many bytes eviction can free. Under rules, events keep their share.
 func (rm *room) evictable() int64 {
 	events := rm.records.cache.EventBytes()

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -127,6 +128,18 @@ func (f *FSM) MemoryHeld() int64 {
 		}
 	}
 	return held
+}
+
+// Use returns what the state has in memory. It leaves Group empty.
+func (f *FSM) Use() sizing.GroupUse {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	rm := &f.state.room
+	use := sizing.GroupUse{Committed: rm.committedBytes(), Pending: rm.bytes() - rm.committedBytes()}
+	if !f.state.records.follows() {
+		use.Evictable = rm.records.partitions.evictable
+	}
+	return use
 }
 
 // SweepDue reports whether a Sweep would remove something. If so, the leader should propose an

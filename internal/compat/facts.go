@@ -67,7 +67,7 @@ type Facts struct {
 	Transfers         bool `since:"56"` // the switch LongRecords, long keys and values, and the archive's settings
 	ColdReplicas      bool `since:"57"` // witnesses, and the setting memory-copies
 	FewerReplicas     bool `since:"58"` // the setting replicas can be lowered, and groups split on demand
-	Tenants           bool `since:"59"` // the switch Tenants, and up to 1,024 databases with a rule for each
+	Tenants           bool `since:"59"` // the switch Tenants, the operation Evict, and up to 1,024 databases with a rule for each
 }
 
 // At returns the facts of a level. All callers share the result, and must not change it.

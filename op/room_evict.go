@@ -1,0 +1,26 @@
+package op
+
+// Evict frees memory below the group's limit, for a large request at a node that has a replica. It removes expired records first, and then
+// follows the policy. Result: Unmet reports that it has stopped after some thousand records, and must be repeated.
+type Evict struct {
+	OnSlot uint16 // any of the group
+	Keep   int64  // logical bytes that may stay, without those of unfinished writes
+	// SpareLong counts keys of over MaxValueLimit bytes as used instead. The request may be reading one of them.
+	SpareLong bool
+}
+
+func (Evict) Code() Code            { return CodeEvict }
+func (Evict) NumSlots() int         { return 1 }
+func (o Evict) Slot(int) uint16     { return o.OnSlot }
+func (o Evict) Check(Limits) *Error { return checkAtLeast("keep", o.Keep, 0) }
+func (o Evict) Apply(s State) Result {
+	return Result{Unmet: !asGroup(s).EvictDownTo(o.Keep, o.SpareLong)}
+}
+
+func (o Evict) AppendTo(b []byte) []byte {
+	return appendBool(appendInt(appendUint(b, uint64(o.OnSlot)), o.Keep), o.SpareLong)
+}
+
+func (r *reader) evict() Op {
+	return Evict{OnSlot: r.slot("slot"), Keep: r.int("keep"), SpareLong: r.bool("spare_long")}
+}

@@ -1,0 +1,50 @@
+package raftfsm
+
+import (
+	"testing"
+
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
+)
+
+func TestEvictFreesTheOldestKeysThatThePolicyAllows(t *testing.T) {
+	t.Parallel()
+	for policy, wantKeys := range map[rule.Policy]int64{rule.StringsLRU: 10, rule.NoEviction: evictSteps + 100} {
+		f := withPagedStrings(64<<20, policy)
+		var keep int64
+		for i := range evictSteps + 100 {
+			if i == evictSteps+90 {
+				keep = -f.Use().Committed
+			}
+			do(t, f, 1, kilo("k", i))
+		}
+		keep += f.Use().Committed
+		o := op.Evict{Keep: keep}
+		results := do(t, f, 2, o, o, o)
+		if results[0].Unmet != (policy == rule.StringsLRU) || results[1].Unmet {
+			t.Errorf("%v: %+v; want only the first step to stop early, if it evicts", policy, results)
+		}
+		newest := do(t, f, 2, kilo("k", evictSteps+90))[0]
+		if keys := f.Stats().Keys; keys != wantKeys || !newest.Found {
+			t.Errorf("%v: %d keys are left, want the newest %d", policy, keys, wantKeys)
+		}
+	}
+}
+
+func TestEvictCanSpareLongValues(t *testing.T) {
+	t.Parallel()
+	f := withPagedStrings(64<<20, rule.StringsLRU)
+	do(t, f, 1, draft(t, f, 1, "long", ones(op.MaxValueLimit+1)))
+	do(t, f, 1, kilo("k", 1), kilo("k", 2))
+	replica := restored(t, persist(t, takeSnapshot(t, f)))
+	for _, f := range []*FSM{f, replica} {
+		do(t, f, 2, op.Evict{SpareLong: true})
+		if s := f.Stats(); s.Keys != 1 || s.Bytes < op.MaxValueLimit {
+			t.Errorf("%d keys with %d bytes are left, want the long one", s.Keys, s.Bytes)
+		}
+		do(t, f, 2, op.Evict{})
+		if use := f.Use(); use.Committed != 0 {
+			t.Errorf("left without sparing: %+v", use)
+		}
+	}
+}
