@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -150,6 +151,10 @@ func TestARunEndsWithItsContext(t *testing.T) {
 // TestScriptsShareMemory: what many take together is bounded too, and is given back.
 func TestScriptsShareMemory(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, shareMemory)
+}
+
+func shareMemory(t *testing.T) {
 	p := NewPool()
 	p.Share(5<<20, func(int64) {})
 	hold, err := Compile(`local s = string.rep("x", 3e6) redis.call("begin") return #s`)
@@ -163,17 +168,24 @@ func TestScriptsShareMemory(t *testing.T) {
 		done <- err
 	}()
 	<-first
-	if _, err := run(t, p, `return string.rep("x", 3e6)`, Invocation{}); !errors.Is(err, ErrBusy) {
-		t.Errorf("a second script: %v, want %v", err, ErrBusy)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if _, err := p.Run(ctx, hold, Invocation{}, first); !errors.Is(err, ErrBusy) {
+		t.Errorf("a script whose time ends while it waits: %v, want %v", err, ErrBusy)
+	}
+	go func() {
+		_, err := run(t, p, `return #string.rep("x", 3e6)`, Invocation{})
+		done <- err
+	}()
+	synctest.Wait()
+	if _, err := run(t, p, `return 1`, Invocation{}); err != nil {
+		t.Errorf("a small script meanwhile: %v", err)
 	}
 	first <- struct{}{}
-	if err := <-done; err != nil {
-		t.Errorf("the first script: %v", err)
+	if err := errors.Join(<-done, <-done); err != nil {
+		t.Errorf("the first script, and one that has waited for it: %v", err)
 	}
-	if _, err := run(t, p, `return #string.rep("x", 3e6)`, Invocation{}); err != nil {
-		t.Errorf("a third script: %v", err)
-	}
-	if left := p.shared.left.Load(); left != 5<<20 {
+	if left := p.shared.left.Load(); left != 5<<20/4 || len(p.shared.large) > 0 {
 		t.Errorf("%d bytes are left, want all", left)
 	}
 }

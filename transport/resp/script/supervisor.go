@@ -35,6 +35,7 @@ type supervisor struct {
 	turnBegan time.Duration // by clock
 	barred    error         // of the meter: there is no further turn
 	reserved  int64         // bytes of the pool's memory
+	large     bool          // they are in its large share
 	adopted   int64         // bytes that the host counts instead
 }
 
@@ -75,17 +76,39 @@ func (s *supervisor) clock() time.Duration { return time.Since(s.origin) }
 // Reserve sets the run's part of the memory that all runs share.
 func (s *supervisor) Reserve(bytes int) error {
 	more := max(int64(bytes)-s.adopted, 0) - s.reserved
-	if more <= 0 {
-		s.pool.shared.give(-more)
-	} else if !s.pool.shared.take(more) {
-		return ErrBusy
+	taken := s.large || s.pool.shared.take(more)
+	if !taken {
+		if err := s.awaitLargeShare(); err != nil {
+			return err
+		}
 	}
+	s.pool.shared.charge(more)
 	s.reserved += more
 	return nil
+}
+
+// awaitLargeShare lets other scripts run meanwhile.
+func (s *supervisor) awaitLargeShare() error {
+	hadTurn := s.hasTurn
+	s.pause()
+	if err := s.pool.shared.large.take(s.ctx); err != nil {
+		return ErrBusy
+	}
+	s.large = true
+	s.pool.shared.left.Add(s.reserved)
+	if !hadTurn {
+		return nil
+	}
+	return s.resume()
 }
 
 // finish returns the turn and the memory.
 func (s *supervisor) finish() {
 	s.pause()
-	s.pool.shared.give(s.reserved)
+	s.pool.shared.charge(-s.reserved)
+	if s.large {
+		s.pool.shared.large.give()
+	} else {
+		s.pool.shared.left.Add(s.reserved)
+	}
 }

@@ -87,7 +87,7 @@ func (t *Tx) runScript(db DB, readOnly bool, r *wire.Reply, run func(script.Host
 	switch {
 	case t.Err() != nil:
 		return wire.ErrorOf(t.Err())
-	case t.Context().Err() != nil:
+	case t.Context().Err() != nil && !errors.Is(err, script.ErrBusy):
 		return wire.ErrLate
 	case errors.Is(err, script.ErrBusy), errors.Is(err, access.ErrLimit):
 		t.Rollback(before)
