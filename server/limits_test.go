@@ -78,9 +78,9 @@ func TestUsersHaveLimits(t *testing.T) {
 	heavy, in := open("heavy")
 	line(in)
 	go func() {
-		_, _ = io.WriteString(heavy, "*3\r\n$3\r\nSET\r\n$6\r\nshop:1\r\n$4000000\r\n"+strings.Repeat("x", 2<<20))
-	}() // half of a command
-	if got := line(in); !strings.Contains(got, "the clients of user heavy hold more than the 1048576 bytes") {
+		_, _ = io.WriteString(heavy, "*3\r\n$3\r\nSET\r\n$6\r\nshop:1\r\n$4000000\r\n"+strings.Repeat("x", 4000000)+"\r\n")
+	}()
+	if got := line(in); !strings.HasPrefix(got, "-OOM") || !strings.Contains(got, "--max-memory for the clients of user heavy") {
 		t.Errorf("a client that takes too much memory is told %q", got)
 	}
 

@@ -32,7 +32,8 @@ import (
 type Node struct {
 	cfg          Config // with the ports on which the node listens
 	log          *slog.Logger
-	memory       *budget.Budget          // of all clients
+	memory       *budget.Budget // of all clients
+	spare        *spareMemory
 	places       *stream.Places          // of all clients
 	requests     *reqlog.Log             // what is notable about them
 	listeners    map[string]net.Listener // by the field of Config, until a part of the node owns them
@@ -125,7 +126,8 @@ func open(cfg Config, given parts) (*Node, error) {
 	n.places = stream.NewPlaces(cmp.Or(given.places, countPlaces(openFiles(), cfg.ClientMemory)), n.log)
 	n.places.Reserve(spareFiles(openFiles()))
 	n.places.AllowUpTo(mostClients(openFiles()), n.budgetExtraPlaces)
-	n.memory.Spare = n.spareMemory
+	n.spare = newSpareMemory(n)
+	n.memory.Node = n.spare
 	n.hung, n.hang = context.WithCancelCause(context.Background())
 	n.ctx, n.end = context.WithCancelCause(n.hung)
 	switch {
@@ -147,6 +149,7 @@ func (n *Node) start() {
 	n.log.Info("node is starting")
 	isNew := n.store.Identity().Cluster == ""
 	n.running.Go(n.run)
+	n.running.Go(func() { n.spare.run(n.ctx) })
 	if n.cfg.Admin != "" {
 		n.running.Go(n.recordLoad)
 	}

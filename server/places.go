@@ -36,19 +36,6 @@ func (n *Node) budgetExtraPlaces(taken int) {
 // extraPlaceMemory returns how many bytes these have.
 func (n *Node) extraPlaceMemory() int64 { return n.memory.Limit() - budgetLimit(n.cfg.ClientMemory) }
 
-// spareMemory returns how many bytes clients may borrow for long values: what the records leave of their share. A node that does not know its
-// memory lends twice the limit of its records.
-func (n *Node) spareMemory() int64 {
-	shares := n.cfg.shares()
-	if n.cfg.Witness {
-		return 0
-	}
-	if shares.Total == 0 {
-		return 2 * n.shard.Map().MaxMemory()
-	}
-	return shares.Records - n.shard.MemoryHeld()
-}
-
 // mostClients returns the highest value of maxclients, if the process may open so many files.
 func mostClients(files uint64) int { return int(min(files-min(files, reservedFiles), math.MaxInt32)) }
 

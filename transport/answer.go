@@ -3,6 +3,7 @@ package transport
 import (
 	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
@@ -20,6 +21,7 @@ type answer struct {
 	size  int           // memory of the request, in bytes
 	begun time.Duration // when the request was read, as time since the server's start; 0 if it is not measured
 	op    op.Op         // for the log of requests, until the answer is given; nil: it is never slow
+	read  directRead    // see postponeLocked
 	given bool          // guarded by conn.mu
 	waits bool          // also; see park
 	// spreads means that clients should spread their reads of this key.
@@ -90,6 +92,11 @@ func (c *serverConn) reply(a *answer, res *op.Result) {
 		c.log.Error("a request was answered twice; the second answer is dropped", "operation", a.code)
 		return
 	}
+	size := res.Payload()
+	postponed := size > budget.Allowance && c.postponeLocked(a, size)
+	if postponed {
+		return
+	}
 	a.given = true
 	c.server.count(a, res)
 	c.unanswered--
@@ -101,6 +108,9 @@ func (c *serverConn) reply(a *answer, res *op.Result) {
 		c.dropped = true
 	} else {
 		c.appendReply(a, res)
+		if size > budget.Allowance {
+			c.account.EndRequest()
+		}
 		if !c.busy {
 			c.writer.Signal()
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/internal/usage"
@@ -31,6 +32,8 @@ type lookups struct {
 	reads   *reqlog.Sampler
 	log     *reqlog.Log
 	bursts  int
+	account *budget.Account
+	skipped bool // the last read has no memory for its answer. The usual way waits for that
 }
 
 // lookupFrame is the frame of a simple read.
@@ -83,6 +86,10 @@ func (l *lookups) run(out []byte) (answers []byte, size int) {
 		begun = time.Now()
 	}
 	n := l.handler.LookUp(l.asked, l.answer)
+	if l.skipped {
+		l.skipped = false
+		n--
+	}
 	l.usage.AddBurst(n, begun)
 	if n > 0 && l.reads.Passed(n) {
 		l.reads.Count(l.asked[rand.IntN(n)].Key, 1)
@@ -96,6 +103,13 @@ func (l *lookups) run(out []byte) (answers []byte, size int) {
 }
 
 func (l *lookups) append(i int, res *op.Result) (more bool) {
+	if len(res.Value) > budget.Allowance {
+		reserved := l.account.TryReserve(len(res.Value))
+		if !reserved {
+			l.skipped = true
+			return false
+		}
+	}
 	if l.log.Spreads(l.asked[i].Key) {
 		marked := *res
 		op.MarkSpread(&marked)

@@ -1,6 +1,9 @@
 package transport
 
-import "github.com/ringraft/ringraft/op"
+import (
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/op"
+)
 
 const (
 	// maxAsked is how many bytes of requests a connection may have under way before nothing
@@ -45,4 +48,77 @@ func (c *serverConn) closeAccount() {
 	if c.left && c.unanswered == 0 {
 		c.account.Close()
 	}
+}
+
+func (c *serverConn) activity() budget.Activity {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return budget.Activity{Serving: c.unanswered > c.waits, Unread: c.writer.Blocked(), Unsent: c.out.Held()}
+}
+
+// noMemory returns the answer for a budget.Shortage. A client repeats the request, unless it can never fit.
+func noMemory(err error) *op.Error {
+	if budget.IsFinal(err) {
+		return &op.Error{Kind: op.KindOutOfMemory, Message: err.Error()}
+	}
+	return op.Unavailable("%v", err)
+}
+
+// directRead is what a read needs to run again, besides its operation.
+type directRead struct {
+	epoch, bound uint64
+	level        op.Level
+	waited       bool // for the memory of its answer
+}
+
+// postponedRead waits for size bytes.
+type postponedRead struct {
+	answer *answer
+	size   int
+}
+
+// postponeLocked reserves the memory for a large answer. If there is none, a read drops its result, waits its turn, and runs again.
+func (c *serverConn) postponeLocked(a *answer, size int) (postponed bool) {
+	if a.read.waited {
+		c.account.Keep() // its memory passes to the outbox
+		return false
+	}
+	reserved := c.account.TryReserve(size)
+	_, reads := a.op.(op.Read)
+	if reserved || !reads || a.waits || c.ending != nil {
+		return false
+	}
+	a.read.waited = true
+	c.postponed = append(c.postponed, postponedRead{answer: a, size: size})
+	if len(c.postponed) == 1 {
+		go c.repeatReads(c.postponed[0]) // the connection waits for their answers, as for all others
+	}
+	return true
+}
+
+func (c *serverConn) repeatReads(next postponedRead) {
+	for more := true; more; {
+		c.repeatRead(next.answer, next.size)
+		c.mu.Lock()
+		c.postponed = c.postponed[1:]
+		more = len(c.postponed) > 0
+		if more {
+			next = c.postponed[0]
+		}
+		c.mu.Unlock()
+	}
+}
+
+func (c *serverConn) repeatRead(a *answer, size int) {
+	c.writer.Signal()
+	defer c.account.EndRequest()
+	if err := c.account.Await(size); err != nil {
+		a.Reply(op.Fail(noMemory(err)))
+		return
+	}
+	c.mu.Lock()
+	a.size += size
+	c.hold(size)
+	c.mu.Unlock()
+	c.cfg.Handler.Serve(op.Request{Epoch: a.read.epoch, Level: a.read.level, Bound: a.read.bound, Op: a.op}, a)
 }

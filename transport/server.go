@@ -22,7 +22,8 @@ type Handler interface {
 	// Serve takes a request. It must not block. It calls reply once, at any time and from any
 	// goroutine. The requests of one connection come one after another, in their order. Requests of
 	// several connections come at the same time. The handler owns the memory of req. Small requests
-	// share a block of up to 16 KiB, so copy what you keep for long.
+	// share a block of up to 16 KiB, so copy what you keep for long. With ServerConfig.Memory, a read
+	// whose answer had to wait for memory comes once more, out of that order.
 	Serve(req op.Request, reply op.Replier)
 }
 

@@ -41,20 +41,21 @@ type serverConn struct {
 	account  *budget.Account // of the memory that the connection makes the node hold
 
 	mu         sync.Mutex
-	busy       bool          // the reader works on what has come, and flushes the replies at its end
-	ready      sync.Cond     // the reader waits here: for room, or for the last answers
-	waiting    bool          // the reader waits for room
-	unanswered int           // requests
-	waits      int           // those of them that wait for something to tell, see op.Awaiter
-	asked      int           // their bytes
-	memory     budget.Part   // is charged with them
-	out        stream.Outbox // encoded replies
-	ending     *op.Error     // why no more requests are taken; nil: they are
-	gaveUp     bool          // on answers: those that still come are dropped
-	dropped    bool          // an answer was dropped, so the goodbye cannot say that nothing happened
-	sealed     bool          // nothing is added to out any more
-	evicted    bool          // its memory is needed
-	left       bool          // the connection has ended: the last answer closes its account
+	busy       bool            // the reader works on what has come, and flushes the replies at its end
+	ready      sync.Cond       // the reader waits here: for room, or for the last answers
+	waiting    bool            // the reader waits for room
+	unanswered int             // requests
+	waits      int             // those of them that wait for something to tell, see op.Awaiter
+	asked      int             // their bytes
+	memory     budget.Part     // is charged with them
+	out        stream.Outbox   // encoded replies
+	postponed  []postponedRead // the first one has a goroutine
+	ending     *op.Error       // why no more requests are taken; nil: they are
+	gaveUp     bool            // on answers: those that still come are dropped
+	dropped    bool            // an answer was dropped, so the goodbye cannot say that nothing happened
+	sealed     bool            // nothing is added to out any more
+	evicted    bool            // its memory is needed
+	left       bool            // the connection has ended: the last answer closes its account
 }
 
 func newServerConn(s *Server, conn net.Conn) *serverConn {
@@ -71,12 +72,15 @@ func newServerConn(s *Server, conn net.Conn) *serverConn {
 	c.writer = stream.NewBurstWriter(c.conn, cfg.WriteTimeout, c.take)
 	c.ready.L = &c.mu
 	c.account = cfg.Memory.Open(c.evict)
+	c.writer.Account = c.account
 	part := budget.Part{Account: c.account}
 	c.memory, c.out = part, stream.Outbox{Memory: part, Pieces: &s.pieces}
 	c.frames = frameReader{stream.Reader{Src: c.conn, Arm: c.arm, Memory: part}, kindRequest, kindRequest}
 	if looker, ok := cfg.Handler.(op.Looker); ok {
 		c.lookups = newLookups(looker, s.usage[op.CodeGet], cfg.Requests, &c.samples.Reads)
+		c.lookups.account = c.account
 	}
+	c.account.Watch(c.activity)
 	c.account.Add(connCost) // from here on it may be evicted
 	return c
 }
@@ -88,6 +92,7 @@ func (c *serverConn) Run() {
 	writer.Go(c.write)
 	reason := c.read()
 	c.frames.Begin() // what was read last is not held any more
+	c.account.EndRequest()
 	if c.finish(reason) {
 		defer time.AfterFunc(stream.LingerTimeout, func() { c.conn.Close() }).Stop()
 	}
@@ -102,7 +107,7 @@ func (c *serverConn) Run() {
 // the reason to tell the client, nil if it is gone.
 func (c *serverConn) read() *op.Error {
 	for {
-		c.frames.Borrows = c.user.MayAll() || c.user != nil && c.user.Name() != ""
+		c.frames.Trusted = c.user.MayAll() || c.user != nil && c.user.Name() != ""
 		f, err := c.next()
 		shortage, skipped := errors.AsType[*budget.Shortage](err)
 		if err != nil && !skipped {
@@ -112,14 +117,15 @@ func (c *serverConn) read() *op.Error {
 			return c.judge(err)
 		}
 		c.speaks = true
-		if len(f.body) > budget.LongValue {
+		if len(f.body) > budget.Allowance {
+			c.account.Keep()
 			c.frames.Begin() // admit charges for it from now on
 		}
 		if ending := c.admit(len(f.body)); ending != nil {
 			return ending
 		}
 		if skipped {
-			c.answer(f, 0).Reply(op.Fail(&op.Error{Kind: op.KindOutOfMemory, Message: shortage.Error()}))
+			c.answer(f, 0).Reply(op.Fail(noMemory(shortage)))
 			continue
 		}
 		c.frames.Keep()
@@ -162,10 +168,15 @@ func (c *serverConn) borrow(n int) (b []byte, ok bool) {
 // next returns the next frame, after it has answered the lookups in front of it.
 func (c *serverConn) next() (frame, error) {
 	for {
+		c.frames.Begin()
+		c.account.EndRequest()
 		if err := c.frames.wait(); err != nil {
 			return frame{}, err
 		}
-		c.account.EndCredit()
+		if c.account.Crowded() {
+			c.writer.Signal()
+			c.account.AwaitRoom()
+		}
 		if !c.lookUp() {
 			return c.frames.next()
 		}
@@ -194,6 +205,7 @@ func (c *serverConn) serve(f frame) {
 	a := c.answer(f, req.Op.Code())
 	if _, data := req.Op.(op.Routed); data {
 		a.op = req.Op
+		a.read = directRead{epoch: req.Epoch, level: req.Level, bound: req.Bound}
 		c.sample(req.Op)
 		if get, ok := req.Op.(op.Get); ok { // other answers may have a Detail
 			a.spreads = c.cfg.Requests.Spreads(get.Key)
@@ -423,6 +435,7 @@ func (c *serverConn) drain(reason *op.Error) {
 		return
 	}
 	c.ending = reason
+	c.account.Interrupt()
 	c.ready.Signal()
 	if err := c.conn.SetReadDeadline(time.Unix(1, 0)); err != nil {
 		c.conn.Close()

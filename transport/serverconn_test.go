@@ -262,41 +262,45 @@ func TestHalfClosedClientGetsItsAnswers(t *testing.T) {
 	c.wantEnd()
 }
 
-// TestTheLargestHolderGetsAGoodbye, and the others go on.
-func TestTheLargestHolderGetsAGoodbye(t *testing.T) {
+// A client that has stalled within a frame gets a goodbye. One whose request is under way does not.
+func TestARequestWaitsForTheMemoryOfAnother(t *testing.T) {
 	t.Parallel()
-	long := request(1, set("k", strings.Repeat("v", 700<<10)))
-	for name, sent := range map[string][]byte{
-		"half a frame":      long[:len(long)-1],
-		"request under way": long,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			bubble.Test(t, func(t *testing.T) {
-				memory, h := budget.New(1<<20), &holder{}
-				s, l := servePipe(t, ServerConfig{Handler: h, Memory: memory})
-				large, small := rawPipe(t, l), rawPipe(t, l)
-				large.send(sent)
-				synctest.Wait()
-				start := time.Now()
-				var sending sync.WaitGroup // the server takes all of it when there is room
-				sending.Go(func() { small.send(request(1, set("k", strings.Repeat("v", 500<<10)))) })
-				if _, res := large.receive(kindGoodbye); !strings.Contains(res.Err.Message, "clients hold more than") {
-					t.Errorf("the larger one was told %v", res.Err)
+	long := request(1, set("k", strings.Repeat("v", 400<<10)))
+	for _, stalls := range []bool{true, false} {
+		bubble.Test(t, func(t *testing.T) {
+			memory := budget.New(1 << 20)
+			h := &holder{}
+			s, l := servePipe(t, ServerConfig{Handler: h, Memory: memory})
+			first := rawPipe(t, l)
+			second := rawPipe(t, l)
+			first.send(long[:len(long)-1])
+			synctest.Wait()
+			start := time.Now()
+			var sending sync.WaitGroup // the server takes all of it when there is room
+			sending.Go(func() { second.send(long) })
+			if stalls {
+				_, res := first.receive(kindGoodbye)
+				if !strings.Contains(res.Err.Message, "has stalled") || time.Since(start) != budget.StallTime {
+					t.Errorf("after %v, the first one was told %v", time.Since(start), res.Err)
 				}
-				if took := time.Since(start); took > time.Second {
-					t.Errorf("its memory was free after %v, want it at once", took)
+			} else {
+				first.send(long[len(long)-1:])
+				time.Sleep(3 * budget.StallTime)
+				if h.count() != 1 {
+					t.Errorf("%d requests are under way, want 1", h.count())
 				}
-				sending.Wait()
-				synctest.Wait()
-				h.answer(h.count(), op.Result{})
-				if _, res := small.receive(kindResponse); res.Err != nil {
-					t.Errorf("the smaller one was told %v", res.Err)
-				}
-				if err := s.Close(); err != nil || memory.Used() != 0 {
-					t.Errorf("after all connections have ended %d bytes are charged, %v", memory.Used(), err)
-				}
-			})
+				h.answer(1, op.Result{})
+				first.receive(kindResponse)
+			}
+			sending.Wait()
+			synctest.Wait()
+			h.answer(h.count(), op.Result{})
+			if _, res := second.receive(kindResponse); res.Err != nil {
+				t.Errorf("the second one was told %v", res.Err)
+			}
+			if err := s.Close(); err != nil || memory.Used() != 0 {
+				t.Errorf("after all connections have ended %d bytes are charged, %v", memory.Used(), err)
+			}
 		})
 	}
 }
@@ -323,6 +327,35 @@ func TestRequestsThatWaitCount(t *testing.T) {
 		synctest.Wait()
 		if used := memory.Used(); used != connCost {
 			t.Errorf("%d bytes are charged after all answers, want %d", used, connCost)
+		}
+	})
+}
+
+func TestALargeAnswerWaitsForMemory(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		memory := budget.New(1 << 20)
+		h := &holder{}
+		_, l := servePipe(t, ServerConfig{Handler: h, Memory: memory})
+		other := memory.Open(nil)
+		other.Add(900 << 10)
+		c := rawPipe(t, l)
+		c.send(request(1, op.Get{Key: []byte("k")}))
+		synctest.Wait()
+		h.answer(1, op.Result{Version: 1, Value: make([]byte, 500<<10)})
+		time.Sleep(time.Second)
+		if memory.Waiting() != 1 || memory.Used() > 1<<20 {
+			t.Fatalf("%d requests wait, and %d bytes are used", memory.Waiting(), memory.Used())
+		}
+		other.Close()
+		synctest.Wait()
+		h.answer(1, op.Result{Version: 2, Value: make([]byte, 500<<10)})
+		if _, res := c.receive(kindResponse); res.Version != 2 {
+			t.Errorf("version %d, %v; want the result of the second read", res.Version, res.Err)
+		}
+		synctest.Wait()
+		if memory.Used() != connCost {
+			t.Errorf("%d bytes are still used", memory.Used())
 		}
 	})
 }

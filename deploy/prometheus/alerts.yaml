@@ -173,7 +173,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Client memory is nearly full
-          description: At the limit, the node closes the connections that hold most. So look for clients that do not read their replies, or raise --client-memory.
+          description: At the limit, large requests wait, and the node closes stalled connections. So look for clients that do not read their replies, or raise --client-memory.
       - alert: RingraftConnectionsNearlyUsed
         expr: max by (instance) (ringraft_problems{kind="many_clients"}) > 0
         for: 5m

@@ -234,8 +234,13 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "endnobody", what: "Clients hold more memory than the node has for them, and no connection ends.",
-		edits: []edit{{`case used > limit && n > 0:`, `case false:`}},
-		nets:  []net{{"TestTheLargestHolderIsEnded"}, {"TestTheLargestHolderIsToldWhyItEnds"}},
+		edits: []edit{{`wasOpen := a.ended.CompareAndSwap(false, true)`, `wasOpen := false`}},
+		nets:  []net{{"TestUnreservedMemoryEndsOnlyItsLargestHolder"}, {"TestOnlyAStalledClientIsClosedAndOnlyForAWaiter"}},
+	},
+	{
+		name: "noheadroom", what: "Waiting requests may hold all memory, so that none of them can finish.",
+		edits: []edit{{`l.growing+n-largest <= forRequests/2`, `l.growing+n-largest <= forRequests`}},
+		nets:  []net{{"TestGrowingRequestsAllFinishWithinTheMemory"}},
 	},
 
 	// The dashboard.

@@ -1,9 +1,12 @@
 package budget
 
 import (
+	"errors"
+	"fmt"
 	"maps"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -35,49 +38,71 @@ func (e *ends) all() map[string]string {
 	return maps.Clone(e.why)
 }
 
-func TestTheLargestHolderIsEnded(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, endTheLargest)
-}
+const mib = 1 << 20
 
-func endTheLargest(t *testing.T) {
-	b, ends := New(100), ends{why: map[string]string{}}
-	small, large, other := ends.open(b, "small"), ends.open(b, "large"), ends.open(b, "other")
-	large.Add(60)
-	other.Add(30)
-	small.Add(10)
-	if ended := ends.all(); len(ended) != 0 {
-		t.Fatalf("ended %v with the budget just used up", ended)
-	}
-	small.Add(1)
-	if ended := ends.all(); len(ended) != 1 || !strings.Contains(ended["large"], "60 bytes") {
-		t.Fatalf("ended %v; want large, told of its 60 bytes", ended)
-	}
-	small.Add(59) // what large still holds is on its way back
-	if ended := ends.all(); len(ended) != 1 {
-		t.Fatalf("ended %v; the others fit without large", ended)
-	}
-	small.Add(1)
-	if ended := ends.all(); len(ended) != 2 || ended["small"] == "" {
-		t.Fatalf("ended %v; want small too, which holds most now", ended)
-	}
-	large.Close()
-	large.Close()
-	small.Close()
-	if got := b.Used(); got != 30 {
-		t.Errorf("%d bytes are used after the others have closed, want 30", got)
+func (e *ends) want(t *testing.T, when string, names ...string) {
+	t.Helper()
+	if got := slices.Sorted(maps.Keys(e.all())); !slices.Equal(got, names) {
+		t.Fatalf("%s: ended %v, want %v", when, e.all(), names)
 	}
 }
 
-func TestAnAccountWithoutEndCountsAndStays(t *testing.T) {
+func TestUnreservedMemoryEndsOnlyItsLargestHolder(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b, ends := New(100), ends{why: map[string]string{}}
-		b.Open(nil).Add(90)
-		ends.open(b, "client").Add(11)
-		if ended := ends.all(); len(ended) != 1 {
-			t.Errorf("ended %v; want the client", ended)
+		b := New(100 * mib)
+		ends := ends{why: map[string]string{}}
+		large := ends.open(b, "large")
+		other := ends.open(b, "other")
+		idle := ends.open(b, "idle")
+		idle.Add(Allowance)
+		large.Add(70 * mib)
+		other.Add(50 * mib)
+		ends.want(t, "within the margin")
+		if !other.Crowded() || idle.Crowded() {
+			t.Errorf("crowded: %v with much memory, and %v with little", other.Crowded(), idle.Crowded())
 		}
+		other.Add(10 * mib)
+		ends.want(t, "beyond the margin", "large")
+		time.Sleep(2 * StallTime)
+		ends.want(t, "while that memory is on its way back", "large")
+		time.AfterFunc(time.Second, large.Close)
+		other.AwaitRoom()
+		if got := b.Used(); got != 60*mib+Allowance {
+			t.Errorf("the next request begins while %d bytes are used", got)
+		}
+		other.Close()
+		other.Close()
+		b.Open(nil).Add(200 * mib)
+		time.Sleep(2 * StallTime)
+		ends.want(t, "beside the node's own memory", "large")
+	})
+}
+
+func TestSharedMemoryCountsOnce(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := New(10 * mib)
+		ends := ends{why: map[string]string{}}
+		message := &Shared{Size: 8 * mib}
+		var subscribers []*Account
+		for i := range 30 {
+			subscribers = append(subscribers, ends.open(b, fmt.Sprint(i)))
+			subscribers[i].Pin(message)
+		}
+		if b.Used() != 8*mib {
+			t.Errorf("%d bytes are used, want those of one message", b.Used())
+		}
+		next := ask(b.Open(nil), 8*mib)
+		for _, a := range subscribers[2:] {
+			a.Unpin(message)
+		}
+		time.Sleep(2 * StallTime)
+		ends.want(t, "after all others have read it", "0", "1")
+		subscribers[0].Unpin(message)
+		next.want(t, "while one still holds the message", waits)
+		subscribers[1].Unpin(message)
+		next.want(t, "after that", granted)
 	})
 }
 
@@ -127,45 +152,10 @@ func TestManyConnectionsAtOnce(t *testing.T) {
 	}
 }
 
-func TestAwaitReturnsWhenEndedConnectionsHaveLetGo(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		b := New(100)
-		var large *Account
-		large = b.Open(func(string) {
-			if large.Await() {
-				t.Error("the ended account awaits room")
-			}
-			time.Sleep(time.Second)
-			large.Close()
-		})
-		large.Add(90)
-		small := b.Open(func(string) { t.Error("ended") })
-		start := time.Now()
-		small.Add(20)
-		if !small.Await() || time.Since(start) != time.Second || b.Used() != 20 {
-			t.Errorf("%d bytes are used after %v", b.Used(), time.Since(start))
-		}
-	})
-}
-
-func TestAwaitEnds(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		b := New(100)
-		b.Open(nil).Add(200) // stays
-		start := time.Now()
-		if a := b.Open(func(string) {}); !a.Await() || time.Since(start) != maxAwait {
-			t.Errorf("it took %v, want %v", time.Since(start), maxAwait)
-		}
-	})
-}
-
 // TestGarbageIsCollectedBeforeMoreIsTaken: clients that take and return large pieces of memory one after the
 // other leave no more garbage than the budget allows.
 func TestGarbageIsCollectedBeforeMoreIsTaken(t *testing.T) {
 	t.Parallel()
-	const mib = 1 << 20
 	b := New(8 * mib)
 	b.Garbage = 2 * mib
 	a := b.Open(nil)
@@ -176,18 +166,17 @@ func TestGarbageIsCollectedBeforeMoreIsTaken(t *testing.T) {
 	}
 	before := collections()
 	for range 9 {
-		a.Add(mib)
-		if !a.Await() {
-			t.Fatal("ended")
+		if err := a.Await(mib); err != nil {
+			t.Fatal(err)
 		}
+		a.Add(mib)
 		a.Add(-mib)
 	}
 	if got := collections(); got != before {
 		t.Fatalf("%d collections for 9 MiB of garbage, want none: nobody else needs that memory", got-before)
 	}
-	a.Add(2 * mib)
-	if a.Fits() || !a.Await() || !a.Fits() {
-		t.Error("Await did not make room")
+	if err := a.Await(2 * mib); err != nil || b.littered() {
+		t.Errorf("Await did not make room: %v", err)
 	}
 	if got := collections(); got != before+1 {
 		t.Errorf("%d collections, want 1", got-before)
@@ -197,79 +186,64 @@ func TestGarbageIsCollectedBeforeMoreIsTaken(t *testing.T) {
 // TestAProcessOverItsLimitReturnsMemory before a client takes more, if clients are the reason. It changes the limit, so it runs alone.
 func TestAProcessOverItsLimitReturnsMemory(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1))
-	b := New(1000)
+	b := New(10 * mib)
 	b.Garbage = 250
 	a := b.Open(nil)
 	for _, want := range []uint32{0, 1} {
-		a.Add(400)
+		a.Add(3 * mib)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		a.Await()
+		if err := a.Await(mib); err != nil {
+			t.Fatal(err)
+		}
 		if runtime.ReadMemStats(&after); after.NumForcedGC-before.NumForcedGC != want {
 			t.Errorf("%d bytes are held: %d collections, want %d", a.Held(), after.NumForcedGC-before.NumForcedGC, want)
 		}
 	}
 }
 
-// TestAccountAlsoCountsForItsUser, who has a limit of his own.
-func TestAccountAlsoCountsForItsUser(t *testing.T) {
+func TestAUserWaitsWithinItsOwnLimit(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		all, user, ends := New(1000), New(0), ends{why: map[string]string{}}
+		all := New(1000 * mib)
+		user := New(100 * mib)
 		user.Whose = "the clients of user shop"
-		user.SetLimits(100, 0)
-		other, large, small := ends.open(all, "other"), ends.open(all, "large"), ends.open(all, "small")
-		other.Add(500)
-		large.Add(60) // before the login, and counted all the same
-		for _, a := range []*Account{large, small} {
-			if err := a.Join(user); err != nil {
-				t.Fatal(err)
-			}
+		first := all.Open(nil)
+		second := all.Open(nil)
+		first.Add(60 * mib) // before the login, and counted all the same
+		if err := errors.Join(first.Join(user), second.Join(user)); err != nil {
+			t.Fatal(err)
 		}
-		small.Add(40)
-		if ended := ends.all(); len(ended) != 0 {
-			t.Fatalf("ended %v with the limit just reached", ended)
+		if err := second.Await(101 * mib); !IsFinal(err) || !strings.Contains(err.Error(), "user shop") {
+			t.Errorf("more than the user's limit: %v", err)
 		}
-		small.Add(1)
-		if ended := ends.all(); len(ended) != 1 || !strings.Contains(ended["large"], "the clients of user shop hold more than the 100 bytes") {
-			t.Fatalf("ended %v, want large", ended)
+		next := ask(second, 50*mib)
+		next.want(t, "beside the user's other connection", waits)
+		ask(all.Open(nil), 400*mib).want(t, "another user", granted)
+		if err := first.Join(nil); err != nil {
+			t.Fatal(err)
 		}
-		large.Close()
-		if err := small.Join(nil); err != nil || user.Used() != 0 || all.Used() != 541 {
-			t.Errorf("%v; the user has %d bytes, want 0, and all have %d, want 541", err, user.Used(), all.Used())
-		}
-		small.Close()
-		if err := small.Join(user); err != nil || user.Used() != 0 {
-			t.Errorf("a closed account counts: %v, %d bytes", err, user.Used())
+		next.want(t, "after the logout", granted)
+		second.Close()
+		first.Close()
+		if err := first.Join(user); err != nil || user.Used() != 0 || all.Used() != 400*mib {
+			t.Errorf("%v; closed accounts leave %d bytes for the user, and %d for all", err, user.Used(), all.Used())
 		}
 	})
 }
 
-// TestAnEndedConnectionDoesNotWaitForTheCollector: meanwhile it would keep the memory that others are taking.
-func TestAnEndedConnectionDoesNotWaitForTheCollector(t *testing.T) {
+// Meanwhile it would keep the memory that others are taking.
+func TestAClosingConnectionDoesNotWaitForTheCollector(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := New(100)
-		b.Garbage, b.collection = 10, make(chan struct{}) // it runs for long
-		b.returned.Store(100)
-		large, start := b.Open(func(string) {}), time.Now()
-		large.Add(90)
-		time.AfterFunc(time.Second, func() { b.Open(nil).Add(20) })
-		if large.Await() || time.Since(start) != time.Second {
-			t.Errorf("it has waited for %v, want it refused after 1s", time.Since(start))
-		}
+		b := New(100 * mib)
+		b.Garbage = mib
+		b.collection = make(chan struct{}) // it runs for long
+		b.Litter(200 * mib)
+		a := b.Open(nil)
+		next := ask(a, mib)
+		next.want(t, "during the collection", waits)
+		a.Interrupt()
+		next.want(t, "after the interruption", granted)
 	})
-}
-
-func TestMemoryThatIsBeingReturnedEndsNobodyElse(t *testing.T) {
-	t.Parallel()
-	b := New(100)
-	large, small := b.Open(func(string) {}), b.Open(func(string) {})
-	large.Add(90)
-	small.Add(20)
-	large.held.Store(0) // as in the middle of Close
-	small.Add(20)
-	if !large.Ended() || small.Ended() {
-		t.Errorf("ended: large %v, small %v; want only the large one", large.Ended(), small.Ended())
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"time"
 )
 
 // Memory that clients have returned still belongs to the process. This file limits how much that is.
@@ -12,8 +13,8 @@ import (
 // mostly buffers that are used again.
 const largeReturn = 64 << 10
 
-// litter notes that n bytes were returned.
-func (b *Budget) litter(n int64) {
+// Litter notes that n bytes have become garbage.
+func (b *Budget) Litter(n int64) {
 	if n > largeReturn {
 		b.returned.Add(n)
 	}
@@ -22,7 +23,20 @@ func (b *Budget) litter(n int64) {
 // littered reports whether too much memory waits for the garbage collector. Memory that nobody else
 // needs may wait.
 func (b *Budget) littered() bool {
-	return b.Garbage > 0 && b.used.Load()+b.returned.Load() > b.limit.Load()+b.Garbage
+	return b.Garbage > 0 && min(b.used.Load(), b.Limit())+b.returned.Load() > b.Limit()+b.Garbage
+}
+
+// awaitCollection waits for the garbage collector if that is needed, but not for so long that the client would seem to stall.
+func (b *Budget) awaitCollection(interrupted <-chan struct{}) {
+	collected := b.collect()
+	if collected == nil {
+		return
+	}
+	select {
+	case <-collected:
+	case <-interrupted:
+	case <-time.After(StallTime / 2):
+	}
 }
 
 // collect starts the garbage collector if it is needed. The channel is closed after the collection; nil means none. All who wait share one collection.
@@ -57,7 +71,7 @@ func (b *Budget) runCollection(run func()) {
 // swollen reports whether clients hold much, and the process is well over the memory limit of the Go runtime. The runtime gives its limit up
 // when the collector takes half of the CPU time. Then it takes new memory for large objects, and returns none.
 func (b *Budget) swollen() bool {
-	if b.Garbage == 0 || b.used.Load() < b.limit.Load()/2 {
+	if b.Garbage == 0 || b.Used() < b.limit.Load()/2 {
 		return false
 	}
 	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}, {Name: "/gc/gomemlimit:bytes"}}

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
@@ -19,10 +22,14 @@ const keptBuffer = 256 << 10
 // BurstWriter writes the messages of a connection, everything that waits with one write. Its owner
 // collects the messages, and runs it on a goroutine that the owner waits for.
 type BurstWriter struct {
+	// Account is told how fast the peer reads. It may be nil. Set it before the first use.
+	Account *budget.Account
+
 	socket  *Socket
 	timeout time.Duration // for a write that makes no progress
 	take    Take
 	wake    chan struct{} // holds one token, see Signal
+	blocked atomic.Bool
 
 	turn  sync.Mutex // held while bytes are taken and written
 	left  []byte     // taken, and not yet written
@@ -47,6 +54,9 @@ func (w *BurstWriter) Signal() {
 	default:
 	}
 }
+
+// Blocked reports whether the writer waits for the peer to read.
+func (w *BurstWriter) Blocked() bool { return w.blocked.Load() }
 
 // Run writes until there is nothing more to come, or a write fails. It yields once before each
 // write, so that other goroutines can add messages: that makes fewer and larger writes.
@@ -120,9 +130,26 @@ func (w *BurstWriter) next() (more bool) {
 // system takes more only when much of what it has was read. What the socket takes at once,
 // which is most often all, costs no deadline.
 func (w *BurstWriter) send(b []byte) error {
-	if b = b[w.socket.WriteNow(b):]; len(b) == 0 {
+	written := w.socket.WriteNow(b)
+	w.Account.Progress(written)
+	if written == len(b) {
 		return nil
 	}
+	w.blocked.Store(true)
+	defer w.blocked.Store(false)
+	for part := range slices.Chunk(b[written:], WriteStep) {
+		if err := w.sendPart(part); err != nil {
+			return err
+		}
+		w.Account.Progress(len(part))
+	}
+	return nil
+}
+
+// WriteStep is how many bytes are written at once to a peer that is behind, so that its progress shows. What TLS has encrypted must fit.
+const WriteStep = max(128<<10, sealStep)
+
+func (w *BurstWriter) sendPart(b []byte) error {
 	arrived := acknowledged(w.socket.Conn)
 	for len(b) > 0 {
 		if err := w.socket.SetWriteDeadline(time.Now().Add(w.timeout)); err != nil {

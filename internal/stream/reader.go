@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"os"
 
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
@@ -19,8 +18,8 @@ const (
 	// LongStep is the first memory for a message that is longer than a block. It doubles as bytes
 	// arrive. So a peer that announces much and sends little costs at most twice what it has sent.
 	LongStep = 64 << 10
-	// beforeLoan is how many bytes of a long value must have arrived before it gets all its memory.
-	beforeLoan = 1 << 20
+	// lastStep is how many bytes of a long value must have arrived before it gets all its memory.
+	lastStep = 1 << 20
 )
 
 // Reader reads messages from a stream, many with one read. The results of Peek and Take are valid
@@ -33,11 +32,10 @@ type Reader struct {
 	// Waiting reports whether a read would return at once. It is called only where that is likely. It may
 	// be nil.
 	Waiting func() bool
-	// Memory is charged with the memory of the current message.
+	// Memory is charged with the memory of the current message. If a value gets none, Take skips it, and returns a budget.Shortage.
 	Memory budget.Part
-	// Borrows lets Take borrow the memory of a long value, once its first megabyte has arrived. If there is none, Take skips the value,
-	// and returns a budget.Shortage.
-	Borrows bool
+	// Trusted says that the peer has logged in. Its values then get their memory in one reservation, and may exceed the budget.
+	Trusted bool
 
 	block   []byte
 	kept    bool // the block is never written again
@@ -136,20 +134,24 @@ func (r *Reader) Take(n int) ([]byte, error) {
 }
 
 func (r *Reader) long(n int) ([]byte, error) {
-	r.Hold(min(n, LongStep))
-	b := make([]byte, 0, min(n, LongStep))
-	b = append(b, r.block[r.r:min(r.w, r.r+n)]...)
-	r.Skip(len(b))
+	if r.Trusted && n > LongStep { // a mere announcement reserves nothing
+		if _, err := r.Peek(BlockSize); err != nil {
+			return nil, err
+		}
+	}
+	var b []byte
 	for len(b) < n {
 		if len(b) == cap(b) {
 			size, err := r.enlarge(cap(b), n)
 			if err != nil {
-				return nil, cmp.Or(r.Discard(n-len(b)), err)
-			}
-			if !r.Memory.Account.Await() {
-				return nil, os.ErrDeadlineExceeded // the connection is being ended
+				return nil, r.skipRest(n-len(b), err)
 			}
 			b = append(make([]byte, 0, size), b...)
+		}
+		if r.r < r.w {
+			b = append(b, r.block[r.r:min(r.w, r.r+n)]...)
+			r.Skip(len(b))
+			continue
 		}
 		got, err := r.read(b[len(b):cap(b)], true)
 		r.noteProgress(len(b), got)
@@ -158,37 +160,70 @@ func (r *Reader) long(n int) ([]byte, error) {
 			return nil, err
 		}
 	}
+	r.within = true
 	return b, nil
 }
 
 // enlarge charges for the next memory of a value of n bytes, after it has filled so many. It returns the size of that memory.
 func (r *Reader) enlarge(filled, n int) (size int, err error) {
-	if r.Borrows && n > budget.LongValue+BlockSize && filled >= beforeLoan {
-		return n, r.borrow(n, n-filled)
-	}
 	size = n
-	for size > 2*filled { // the last step doubles too, so all earlier allocations together are smaller
-		size = (size + 1) / 2
+	switch {
+	case filled == 0:
+		size = min(n, LongStep)
+	case !r.Trusted || n <= budget.LongValue || filled < lastStep:
+		for size > 2*filled { // the last step doubles too, so all earlier allocations together are smaller
+			size = (size + 1) / 2
+		}
+	}
+	wanted := size - filled
+	if r.Trusted {
+		wanted = 2*n - filled // the log or the records get a copy
+	}
+	if err := r.Await(wanted); err != nil {
+		return 0, err
 	}
 	r.Hold(size - filled)
 	return size, nil
 }
 
-// borrow is Hold for more bytes of a long value that has n.
-func (r *Reader) borrow(n, more int) error {
-	if err := r.Memory.Account.Afford(int64(n)); err != nil {
+// Await reserves n more bytes for the message. The error is a *budget.Shortage, or that of Arm.
+func (r *Reader) Await(n int) error {
+	account := r.Memory.Account
+	await := account.AwaitWithinLimit
+	if r.Trusted {
+		await = account.Await
+	}
+	reserved := account.TryReserve(n)
+	if reserved {
+		return await(n) // at most for the garbage collector
+	}
+	if err := r.Arm(true); err != nil { // earlier messages must not wait too
 		return err
 	}
-	if err := r.Memory.Borrow(r.held + more); err != nil {
-		return err
+	shortage := await(n)
+	r.started = true
+	return cmp.Or(r.Arm(true), shortage) // the wait is no part of the time that the peer has
+}
+
+// skipRest discards n bytes after a shortage, and returns the reason.
+func (r *Reader) skipRest(n int, reason error) error {
+	if _, isShortage := errors.AsType[*budget.Shortage](reason); !isShortage {
+		return reason
 	}
-	r.held += more
-	return nil
+	r.Abandon()
+	return cmp.Or(r.Discard(n), reason)
+}
+
+// Abandon returns the memory of a message whose rest is discarded.
+func (r *Reader) Abandon() {
+	r.keep = false
+	r.Hold(-r.held)
+	r.Memory.Account.EndRequest()
 }
 
 // noteProgress lets Arm be called again for each further budget.LongValue bytes of a value.
 func (r *Reader) noteProgress(before, got int) {
-	if r.Borrows && before/budget.LongValue != (before+got)/budget.LongValue {
+	if r.Trusted && before/budget.LongValue != (before+got)/budget.LongValue {
 		r.started = false
 	}
 }
@@ -240,6 +275,9 @@ func (r *Reader) read(p []byte, started bool) (int, error) {
 	}
 	n, err := r.Src.Read(p)
 	r.full = n == len(p)
+	if started || r.full {
+		r.Memory.Account.Progress(n)
+	}
 	if errors.Is(err, io.EOF) && (started || n > 0) {
 		err = io.ErrUnexpectedEOF
 	}

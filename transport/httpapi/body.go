@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"runtime"
 
+	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -46,6 +47,9 @@ func (c *call) takeBody() *problem {
 	return p
 }
 
+// bodyCopies is how often a body is in memory, with its decoded form and the entry for the log.
+const bodyCopies = 3
+
 func (c *call) readBody() ([]byte, *problem) {
 	limit, length := c.server.cfg.MaxBody, c.request.ContentLength
 	if c.action.takes == bytesType {
@@ -70,6 +74,12 @@ func (c *call) readBody() ([]byte, *problem) {
 			size = 2 * cap(b)
 			if length > 0 {
 				size = min(size, int(length)+1)
+			}
+			if length > 0 && cap(b) >= stream.BlockSize { // all at once, so that a waiting request holds little
+				err := c.client.account.Await(bodyCopies*int(length) - cap(b))
+				if err != nil {
+					return nil, tooBusy(err.Error())
+				}
 			}
 			if !c.hold(size) {
 				return nil, errNoMemory()

@@ -64,7 +64,7 @@ func (s *Server) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	ans, p := c.serve()
 	c.count(time.Since(begun), p)
 	c.body = nil
-	c.hold(len(ans.body) - c.size) // the rest is no longer needed
+	c.holdAnswer(len(ans.body))
 	c.client.enter(answering)
 	h := out.Header()
 	h.Set("X-Content-Type-Options", "nosniff")

@@ -5,7 +5,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
@@ -52,6 +54,8 @@ type client struct {
 	head    head           // likewise
 	samples reqlog.Samples // likewise
 
+	writing atomic.Bool
+
 	// counting guards head and held until a request is served. net/http reads ahead on another goroutine, and starts that before the handler.
 	counting sync.Mutex
 
@@ -64,6 +68,7 @@ type client struct {
 func newClient(conn net.Conn, memory *budget.Budget, samples reqlog.Samples) *client {
 	c := &client{Conn: conn, over: make(chan struct{}), since: time.Now(), samples: samples}
 	c.account = memory.Open(c.end)
+	c.account.Watch(c.activity)
 	c.account.Add(clientCost)
 	c.held.Account = c.account
 	return c
@@ -84,6 +89,7 @@ func (c *client) enter(s stage) {
 // long.
 func (c *client) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
+	c.account.Progress(n)
 	c.counting.Lock()
 	defer c.counting.Unlock()
 	if n > 0 && c.inHead() {
@@ -147,7 +153,28 @@ func (c *client) CloseWrite() error {
 	return nil
 }
 
-// end is called if the memory for clients is used up, and this client has most of it.
+// Write shows how fast the client reads.
+func (c *client) Write(p []byte) (written int, err error) {
+	c.writing.Store(true)
+	defer c.writing.Store(false)
+	for part := range slices.Chunk(p, stream.WriteStep) {
+		n, err := c.Conn.Write(part)
+		written += n
+		c.account.Progress(n)
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+func (c *client) activity() budget.Activity {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return budget.Activity{Serving: c.stage == serving || c.stage == streaming, Unread: c.writing.Load()}
+}
+
+// end is called if the node needs the memory of this client.
 func (c *client) end(string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -5,51 +5,63 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
 )
 
 // The memory of a request counts for its client: headers and bodies while they arrive, decoded
 // documents, results, and answers until they are sent.
 
-const noMemory = "the memory that the node has for its clients is used up, and this connection holds most of it; send and ask for less at once"
+const noMemory = "the memory that the node has for its clients is used up; try again, or send and ask for less at once"
 
 func errNoMemory() *problem { return tooBusy(noMemory) }
 
 // hold counts n more bytes for the client until the answer is sent. It returns false if there is no
 // memory for them. Large amounts wait until there is memory. Small requests are served meanwhile.
 func (c *call) hold(n int) bool {
-	c.size += n
-	c.client.held.Set(c.size)
-	if n > maxRead {
-		return c.client.account.Await()
+	if err := c.client.held.Await(c.size + n); err != nil {
+		return false
 	}
+	c.size += n
 	return !c.client.account.Ended()
 }
+
+// holdAnswer counts only the answer from now on.
+func (c *call) holdAnswer(size int) {
+	c.size = size
+	c.client.held.Set(size)
+	c.client.account.SetReading(false)
+	c.client.account.EndRequest()
+}
+
+// answerCopies is how often a large result is in memory: once as it is, and twice in the encoder.
+const answerCopies = 3
 
 // read executes a read at the call's level. The memory for a large answer is reserved first. If
 // there is too little, the call waits, and reads again.
 func (c *call) read(o op.Read) op.Result {
-	account, reserved, tooMuch := c.client.account, 0, false
+	account := c.client.account
+	account.SetReading(true)
+	lacking := 0
 	opts := c.reads
 	opts.Hold = func(n int) bool {
-		if n <= maxRead {
-			return true
+		reserved := n <= budget.Allowance || account.TryReserve(answerCopies*n)
+		if !reserved {
+			lacking = n
 		}
-		account.Add(int64(n - reserved))
-		reserved = n
-		tooMuch = !account.Fits()
-		return !tooMuch
+		return reserved
 	}
 	res := c.server.cfg.Cluster.Do(c.ctx, o, opts)
-	switch {
-	case !tooMuch:
-	case account.Await():
-		opts.Hold = nil
-		res = c.server.cfg.Cluster.Do(c.ctx, o, opts)
-	default:
-		res = op.Fail(op.Unavailable(noMemory))
+	if lacking > 0 {
+		err := account.Await(answerCopies * lacking)
+		if budget.IsFinal(err) { // the answer may not be JSON
+			err = account.Await(lacking)
+		}
+		if err != nil {
+			return op.Fail(op.Unavailable("%v", err))
+		}
+		res = c.server.cfg.Cluster.Do(c.ctx, o, c.reads)
 	}
-	account.Add(-int64(reserved))
 	return c.holdResult(res)
 }
 
@@ -96,6 +108,10 @@ const largeAnswer = 256 << 10
 // readAnswer returns the JSON answer of a read. The encoder needs twice its memory. So only one
 // large answer per processor is encoded at a time.
 func (c *call) readAnswer(v any) (answer, *problem) {
+	held := c.hold(2 * c.encoded) // first: whoever has the memory may be waiting for an encoder
+	if !held {
+		return answer{}, errNoMemory()
+	}
 	if c.encoded >= largeAnswer {
 		select {
 		case c.server.encoders <- struct{}{}:
@@ -104,20 +120,17 @@ func (c *call) readAnswer(v any) (answer, *problem) {
 			return answer{}, errNoMemory()
 		}
 	}
-	if !c.hold(2 * c.encoded) {
-		return answer{}, errNoMemory()
-	}
 	return jsonAnswer(http.StatusOK, v), nil
 }
 
 // doneAnswer is readAnswer for a write that was applied. It answers even if the client's memory is
 // used up: after a refusal, the client would repeat the write.
 func (c *call) doneAnswer(v any) answer {
+	c.hold(2 * c.encoded)
 	if c.encoded >= largeAnswer {
 		c.server.encoders <- struct{}{}
 		defer func() { <-c.server.encoders }()
 	}
-	c.hold(2 * c.encoded)
 	return jsonAnswer(http.StatusOK, v)
 }
 

@@ -80,15 +80,15 @@ func TestALongPipelineMayBeWrittenBeforeItIsRead(t *testing.T) {
 	})
 }
 
-// TestTheLargestHolderIsToldWhyItEnds, and the others go on.
-func TestTheLargestHolderIsToldWhyItEnds(t *testing.T) {
+// TestAStalledHolderIsToldWhyItEnds, and the request that has waited for its memory goes on.
+func TestAStalledHolderIsToldWhyItEnds(t *testing.T) {
 	t.Parallel()
-	half, patterns := strings.Repeat("x", 700<<10), ""
+	half, patterns := strings.Repeat("x", 400<<10), ""
 	for i := range 40 {
 		patterns += bulks("PSUBSCRIBE", fmt.Sprint("*", i))
 	}
 	for name, tc := range map[string]struct{ sent, want string }{
-		"half a command":  {"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$900000\r\n" + half, "-ERR clients hold more than"},
+		"half a command":  {"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$450000\r\n" + half, "-ERR clients hold more than"},
 		"queued commands": {bulks("MULTI") + bulks("SET", "k", half), "+OK\r\n-ERR clients hold more than"},
 		"patterns":        {patterns, "*3\r\n$10\r\npsubscribe"},
 		"unread answers":  {strings.Repeat(bulks("GET", "k"), 700), ""},
@@ -105,7 +105,7 @@ func TestTheLargestHolderIsToldWhyItEnds(t *testing.T) {
 					t.Fatal(err)
 				}
 				synctest.Wait()
-				if _, err := io.WriteString(small, bulks("MULTI")+bulks("SET", "k", half[:500<<10])); err != nil {
+				if _, err := io.WriteString(small, bulks("MULTI")+bulks("SET", "k", half)); err != nil {
 					t.Fatal(err)
 				}
 				_ = large.SetReadDeadline(time.Now().Add(time.Minute)) // it fails only if the connection has ended

@@ -11,12 +11,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/delivery"
 	"github.com/ringraft/ringraft/transport/resp/internal/failover"
 	"github.com/ringraft/ringraft/transport/resp/internal/handlers"
+	"github.com/ringraft/ringraft/transport/resp/internal/pause"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -81,6 +83,7 @@ func newConn(p *port, accepted net.Conn) *conn {
 	c.subscriptions.memory.Account = account
 
 	c.writer = stream.NewBurstWriter(c.socket, s.cfg.WriteTimeout, func(spare []byte) ([]byte, bool) { return c.replies.Take(spare) })
+	c.writer.Account = account
 	c.replies = pipeline.NewReplies(pipeline.RepliesConfig{
 		Writer: c.writer, Account: account, Pieces: &s.pieces, Sent: &s.stats.Output, Limit: s.cfg.MaxUnsent, HangsUpOn: c.failover.HangsUpOn,
 	})
@@ -93,6 +96,7 @@ func newConn(p *port, accepted net.Conn) *conn {
 		Server: s.admin, Session: c.session, Socket: accepted,
 		Unsent: c.unsent, LastActive: c.input.lastActive, RestartIdle: c.input.restartIdle, Close: c.Close,
 	}
+	account.Watch(c.activity)
 	account.Add(connCost) // from now on it may be closed to free memory
 	return c
 }
@@ -120,11 +124,13 @@ func (c *conn) Run() {
 	c.unsubscribeAll()
 	c.endTracking()
 	c.input.Begin() // frees the memory of the last command
+	c.session.Account.EndRequest()
 	c.replies.Seal()
 	if c.session.Account.Ended() || c.cut.Load() { // the client gets a moment to read the reason
 		defer time.AfterFunc(stream.LingerTimeout, c.Close).Stop()
 	}
 	writer.Wait()
+	c.replies.Close()
 	c.pipeline.Close()
 	stream.LingerFor(c.socket.Conn, linger)
 }
@@ -196,7 +202,10 @@ func (c *conn) acknowledged() int {
 }
 
 // Drain ends the connection after the replies to all commands that it has read.
-func (c *conn) Drain() { c.input.drain() }
+func (c *conn) Drain() {
+	c.input.drain()
+	c.session.Account.Interrupt()
+}
 
 // GiveUp stops the running command, and ends the connection after the replies that are ready.
 func (c *conn) GiveUp() {
@@ -219,6 +228,12 @@ func (c *conn) closeIfGone() {
 	if c.socket.HungUp() || blocked && c.socket.Ending() {
 		c.Close()
 	}
+}
+
+func (c *conn) activity() budget.Activity {
+	running, unsent := c.replies.Activity()
+	paused := c.server.front.Pause.Mode() != pause.None
+	return budget.Activity{Serving: running || paused, Unread: c.writer.Blocked(), Unsent: unsent}
 }
 
 // evict closes the connection, because the node needs its memory.

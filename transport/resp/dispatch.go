@@ -23,6 +23,9 @@ import (
 
 // dispatchNext waits for a command, and dispatches it, or a burst of reads.
 func (c *conn) dispatchNext() error {
+	if !c.session.InMulti() {
+		c.session.Account.EndRequest()
+	}
 	c.lender.lendIfBusy()
 	if err := c.input.awaitCommand(); err != nil {
 		return err
@@ -31,25 +34,50 @@ func (c *conn) dispatchNext() error {
 	if !open {
 		return net.ErrClosed
 	}
-	c.session.Account.EndCredit()
+	if c.session.Account.Crowded() {
+		c.awaitRoom()
+	}
 	answered := c.lookUp()
 	if answered > 0 {
 		return nil
 	}
-	c.input.Borrows = c.session.User().MayAll() || c.session.User().Name() != ""
+	c.input.Trusted = c.session.User().MayAll() || c.session.User().Name() != ""
 	args, err := c.input.Next()
+	if err == nil {
+		err = c.reserveArguments()
+	}
 	if shortage, skipped := errors.AsType[*budget.Shortage](err); skipped {
+		c.session.DropQueue()
 		c.refuse(command.Request{}, wire.NoMemory(shortage))
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if wire.IsLong(c.input.Size) {
-		c.pipeline.Flush()
-		c.input.Begin() // the batch or the transaction charges for the arguments from now on
-	}
 	c.dispatch(args)
+	return nil
+}
+
+// awaitRoom holds the next command back while the node's clients have too much memory.
+func (c *conn) awaitRoom() {
+	c.pipeline.Flush()
+	c.releaseReplies()
+	c.replies.Send()
+	c.session.Account.AwaitRoom()
+}
+
+// reserveArguments reserves what the batch or the transaction is going to charge for a command.
+func (c *conn) reserveArguments() error {
+	size := c.input.Size
+	switch {
+	case wire.IsLong(size): // its copy counts among the records
+		c.pipeline.Flush()
+		c.session.Account.Keep()
+		c.input.Begin()
+		return c.input.Await(size)
+	case size > budget.Allowance:
+		return c.input.Await(size)
+	}
 	return nil
 }
 

@@ -149,7 +149,7 @@ func (l *lender) takeCommands() (simple bool) {
 	c := l.conn
 	var at arrival
 	for reads := 0; l.progress == pipeline.Ready; {
-		if c.pipeline.Halted() || c.replies.Crowded() {
+		if c.pipeline.Halted() || c.replies.Crowded() || c.session.Account.Crowded() {
 			return false
 		}
 		found, simple := l.dispatchNext(&at)

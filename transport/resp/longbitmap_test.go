@@ -3,7 +3,6 @@ package resp
 import (
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -69,9 +68,9 @@ func TestALongValueWithoutMemoryIsRefused(t *testing.T) {
 	const size = op.MaxValueLimit + 1<<20
 	node := newTestNode(t)
 	changeAndWait(t, node, op.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(op.MaxValueLimit)})
-	var spare atomic.Int64
+	spare := new(spareMemory)
 	memory := budget.New(4 << 20)
-	memory.Spare = spare.Load
+	memory.Node = spare
 	_, addr := startServer(t, ServerConfig{Node: node, Memory: memory, CommandTimeout: time.Minute})
 	c := dial(t, addr)
 	value := strings.Repeat("v", size)

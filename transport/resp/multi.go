@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
@@ -67,14 +68,27 @@ func noteRefusedWatch(c *conn, q command.Request) {
 // queue stores a command for EXEC.
 func (c *conn) queue(q command.Request) {
 	err := c.server.rowOf(q).checkQueued(q)
+	before := c.session.QueuedBytes()
 	if err == nil {
 		err = c.session.Queue(q)
+	}
+	if err == nil && c.session.QueuedBytes()/budget.Allowance > before/budget.Allowance {
+		err = c.reserveForQueue()
 	}
 	if err != nil {
 		c.refuse(q, err)
 		return
 	}
 	c.pipeline.AddReply(append(reuse.Empty(c.scratch[:]), "+QUEUED\r\n"...))
+}
+
+// reserveForQueue reserves the memory of the next queued commands.
+func (c *conn) reserveForQueue() error {
+	if err := c.input.Await(2 * budget.Allowance); err != nil {
+		c.session.DropQueue()
+		return wire.NoMemory(err)
+	}
+	return nil
 }
 
 // checkQueued refuses a command that is sure to fail. It must not wait for EXEC, where the others would run without it.

@@ -61,7 +61,7 @@ func TestEvictionSaysUnknownOnlyOfWrites(t *testing.T) {
 	for sent, want := range map[string]string{get: "-ERR", set: "-UNKNOWN", set + get: ""} {
 		node := newTestNode(t)
 		memory := budget.New(1 << 20)
-		_, address := startServer(t, ServerConfig{Node: node, Memory: memory, CommandTimeout: time.Minute})
+		s, address := startServer(t, ServerConfig{Node: node, Memory: memory, CommandTimeout: time.Minute})
 		node.setHold(func(req op.Request) bool {
 			o, hasKey := req.Op.(op.Keyful)
 			return hasKey && string(o.KeyAt(0)) == "k"
@@ -71,7 +71,9 @@ func TestEvictionSaysUnknownOnlyOfWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-node.kept
-		memory.Open(nil).Add(1 << 20)
+		for _, client := range s.conns() {
+			client.session.Account.Add(2 << 20)
+		}
 		replies, _ := io.ReadAll(c.conn)
 		if got, _, _ := strings.Cut(string(replies), " "); got != want {
 			t.Errorf("after %q: %q, want %q", sent, replies, want)

@@ -63,7 +63,7 @@ func serverFlags() []cli.Flag {
 		&cli.StringFlag{Name: "resp-min-tls", Usage: "oldest `VERSION` of TLS on the Redis and Sentinel ports: 1.2 or 1.3", DefaultText: "1.3"},
 		&cli.BoolFlag{Name: "insecure", Usage: "allow addresses other than loopback without --certs: no encryption, and no authentication. With --certs, allow a Redis port that has neither them nor a password"},
 		&cli.StringFlag{Name: "min-free", Usage: "refuse writes with less than `SIZE` of free disk space; reads and deletes still work", Value: "64MiB"},
-		&cli.StringFlag{Name: "client-memory", Usage: "memory for all clients together, besides the data: requests, queued commands, unread replies. If they need more than `SIZE`, the node closes the connection that uses the most", Value: "512MiB", DefaultText: "512MiB, or an eighth of --memory if that is less"},
+		&cli.StringFlag{Name: "client-memory", Usage: "memory for all clients together, besides the data: requests, queued commands, unread replies. If they need more than `SIZE`, large requests wait their turn", Value: "512MiB", DefaultText: "512MiB, or an eighth of --memory if that is less"},
 		&cli.StringFlag{Name: "memory", Usage: "`SIZE` of the process's memory, or auto: the limit of its cgroup, or else 3/4 of the machine. The limits of a new cluster follow from it", Value: "0", DefaultText: "auto without --id and --maxmemory; otherwise as much as other nodes"},
 		logKindFlag(),
 		&cli.StringFlag{Name: "archive", Usage: "`LOCATION` of continuous backups: s3://BUCKET/PREFIX, a directory that all nodes share, or none. S3 needs the usual $AWS_… variables. It becomes a setting of the cluster, like the next three", DefaultText: "the cluster's"},

@@ -65,7 +65,9 @@ func runLCS(t *Tx, q Request, r *wire.Reply) error {
 	}
 	memory := t.client.NewReply(0).Memory
 	defer memory.Set(0)
-	memory.Set(len(a.Value)*len(b.Value)/8 + 2*len(b.Value))
+	if err := memory.Await(len(a.Value)*len(b.Value)/8 + 2*len(b.Value)); err != nil {
+		return wire.NoMemory(err)
+	}
 	common := newCommonText(a.Value, b.Value)
 	switch text, matches := common.trace(); {
 	case o.length:

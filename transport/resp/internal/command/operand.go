@@ -110,9 +110,8 @@ func (s *setReader) members(set operand, o op.Elements) (members []scored, curso
 		}
 	}
 	s.held += scoredCost * len(members)
-	s.reply.Memory.Set(s.held)
-	if s.held > wire.LargeAnswer && !s.reply.Memory.Account.Await() {
-		return nil, 0, wire.ErrLongAnswer // the connection is being closed
+	if err := s.reply.Memory.Await(s.held); err != nil {
+		return nil, 0, wire.NoMemory(err)
 	}
 	return members, a.Number, nil
 }

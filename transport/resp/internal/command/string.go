@@ -54,9 +54,22 @@ func opGet(q Request) (op.Op, Render, error) { return op.Get{Key: q.Args[0]}, Re
 func (t *Tx) replyLong(key []byte, r *wire.Reply) bool {
 	text, isLong := t.LongString(key)
 	if isLong {
-		r.BulkOf(text.Len(), func(into []byte) { text.Read(0, into) })
+		r.BulkOf(text.Len(), text.Read)
 	}
 	return isLong
+}
+
+// replyLongRange is replyLong for a part of a string.
+func (t *Tx) replyLongRange(o op.GetRange, r *wire.Reply) bool {
+	text, isLong := t.LongString(o.Key)
+	if !isLong {
+		return false
+	}
+	from, to := o.Within(text.Len())
+	if wire.IsLong(to - from) {
+		r.BulkOf(to-from, func(at int, into []byte) { text.Read(from+at, into) })
+	}
+	return wire.IsLong(to - from)
 }
 
 func RenderValue(r *wire.Reply, res op.Result) {

@@ -66,7 +66,9 @@ func (t *Tx) Execute(q Request, r *wire.Reply) error {
 		if err != nil {
 			return err
 		}
-		if q.Name == "get" && t.replyLong(q.Args[0], r) {
+		part, isRange := o.(op.GetRange)
+		replied := q.Name == "get" && t.replyLong(q.Args[0], r) || isRange && t.replyLongRange(part, r)
+		if replied {
 			return nil
 		}
 		if o != nil {
@@ -99,7 +101,7 @@ func (t *Tx) call(q Request, r *wire.Reply) {
 	t.client.WillRead(q)
 	start := len(r.B)
 	if err := t.Execute(q, r); err != nil {
-		r.B = r.B[:start]
+		r.Truncate(start)
 		r.Fail(err.Error())
 		if _, limit := errors.AsType[wire.LimitError](err); limit || wire.IsTemporary(err) {
 			t.unable = err

@@ -114,6 +114,7 @@ func (t *Tx) openCollection(o *op.Element) (*entry, *op.Error) {
 	for _, arg := range o.Args {
 		if wire.IsLong(len(arg)) {
 			t.HoldLong(elementCopies * len(arg))
+			t.pieces += len(arg)
 		}
 	}
 	o.Time = t.Now() + e.shift

@@ -24,6 +24,7 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 		return op.Result{}
 	}
 	txn := t.changes()
+	t.leavePiecesToRecords()
 	long := drafts{Executor: b.Executor, job: jobs[0]}
 	res := op.Fail(long.send(t, &txn))
 	if res.Err == nil {

@@ -21,23 +21,35 @@ func (t *Tx) Allow(n int) {
 	}
 }
 
-// charge sets the memory of the transaction, in bytes.
-func (t *Tx) charge(bytes int) {
-	if t.allowance == 0 || !wire.IsLong(bytes) {
-		t.memory.Set(bytes)
-		return
-	}
-	if err := t.memory.Borrow(bytes); err != nil {
-		t.fail(&op.Error{Kind: op.KindOutOfMemory, Message: err.Error()})
-	}
-}
-
 // HoldLong is Hold for a value of n bytes that the caller is about to make. It counts only a long one: Put counts the others.
 func (t *Tx) HoldLong(n int) bool {
 	if !t.isLong(n) {
 		return t.err == nil
 	}
 	return t.Hold(n)
+}
+
+// leavePiecesToRecords returns the memory that the commit's pieces take among the records. Otherwise the node would evict for them twice.
+func (t *Tx) leavePiecesToRecords() {
+	if t.pieces > 0 {
+		t.memory.Set(max(t.held-t.pieces, 0) + t.source.ahead.bytes)
+		t.memory.Account.Keep()
+	}
+}
+
+// sourceBytes returns about how much memory the records take that the transaction has read.
+func (t *Tx) sourceBytes() (bytes int) {
+	for _, e := range t.entries {
+		if e.root.Tree {
+			bytes += e.root.Length()
+			continue
+		}
+		bytes += len(e.stored.Value)
+		for _, page := range e.storedPages {
+			bytes += len(page)
+		}
+	}
+	return bytes
 }
 
 func (t *Tx) isLong(length int) bool { return wire.IsLong(length) && t.limits.TakesLongValues() }

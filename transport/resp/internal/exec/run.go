@@ -106,7 +106,7 @@ func (r *run) executeJob(short context.Context, j *Job, shared bool) {
 			ctx = short
 		}
 		t.beginUnit(ctx, j.User)
-		more := j.Run(t, j.done)
+		more := j.runUnit(t)
 		j.done++
 		overdue := ctx.Err() != nil
 		r.interrupted = t.shared && t.err != errChanged && (t.err != nil || overdue)
@@ -115,6 +115,18 @@ func (r *run) executeJob(short context.Context, j *Job, shared bool) {
 			return
 		}
 	}
+}
+
+// runUnit ends the run if the unit has lacked memory, whatever the unit has made of that.
+func (j *Job) runUnit(t *Tx) (more bool) {
+	t.reserves = !t.shared
+	j.Needed = j.Memory.Try(func() { more = j.Run(t, j.done) })
+	t.reserves = false
+	if j.Needed > 0 {
+		t.fail(ErrMemory)
+		j.Memory.SetSource(t.sourceBytes())
+	}
+	return more
 }
 
 func (b *batch) newTx() *Tx {

@@ -27,6 +27,8 @@ const (
 var (
 	// errChanged ends a run whose commit could not succeed.
 	errChanged = op.Unavailable("a collection or a long string has changed while it was read")
+	// ErrMemory ends a job that must wait for memory, see Job.Needed.
+	ErrMemory = &op.Error{Kind: op.KindOutOfMemory, Message: "the command must wait for memory"}
 	// errAlone ends a run that would keep other jobs waiting.
 	errAlone = op.Unavailable("the command takes long")
 )
@@ -64,6 +66,7 @@ type Tx struct {
 	unit       int      // from 1 on
 	written    []*entry // may have a key twice
 	overdraft  op.Overdraft
+	reserves   bool   // see charge
 	confinedTo uint64 // a group, or 0
 }
 
@@ -74,6 +77,7 @@ type usage struct {
 	changed int // bytes that were written
 	// allowance is by how many bytes held and changed may exceed their limits, see longvalues.go.
 	allowance int
+	pieces    int // the part of held for the pieces of long elements
 }
 
 // entry is what a transaction knows of a key. Its deadlines are in the time of the transaction.
@@ -189,6 +193,17 @@ func (t *Tx) Hold(n int) bool {
 		t.charge(t.held + t.source.ahead.bytes)
 	}
 	return t.err == nil
+}
+
+// charge sets the memory of the transaction, in bytes. Only a unit that runs by itself can take much, so only that needs a reservation.
+func (t *Tx) charge(bytes int) {
+	if !t.reserves {
+		t.memory.Set(bytes)
+		return
+	}
+	if err := t.memory.Await(bytes); err != nil {
+		t.fail(ErrMemory)
+	}
 }
 
 // grow counts n more bytes of changes.

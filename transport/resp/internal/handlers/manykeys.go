@@ -50,6 +50,8 @@ func (c *Client) doMany(ctx context.Context, keys [][]byte, opts caller.Options,
 		switch {
 		case res.Err.AnswerTooLarge():
 			err = errNeedsExecutor
+		case opts.Hold != nil && res.Err.Is(op.ErrOutOfMemory):
+			err = errLacksMemory
 		case res.Err != nil:
 			err = wire.ErrorOf(res.Err)
 		default:

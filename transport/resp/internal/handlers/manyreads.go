@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/compat"
@@ -36,13 +37,15 @@ const (
 
 	// errNeedsExecutor says that a value fits into no message between nodes, or that the keys keep changing.
 	errNeedsExecutor = wire.Error("ERR the keys must be read in a transaction")
+	// errLacksMemory says that caller.Options.Hold has refused a result.
+	errLacksMemory = wire.Error("TRYAGAIN the values must wait for memory")
 )
 
 // MGet is MGET.
 func MGet(c *Client, q command.Request, r *wire.Reply) error {
 	m := manyRead{client: c, keys: q.Args, values: true}
 	return m.serve(q, r, func(round *readRound) {
-		r.Fits(round.bytes) // reserve the memory once, instead of in steps
+		r.Fits(min(round.bytes+len(round.items)*wire.HeadSize/2, max(r.Most-len(r.B), 0))) // reserve the memory once, instead of in steps
 		r.Array(len(round.items))
 		for _, it := range round.items {
 			r.Record(it.Value, it.Found)
@@ -63,6 +66,7 @@ type manyRead struct {
 	keys        [][]byte
 	values      bool // it reads strings, and takes a collection for absent
 	largestPart int  // bytes of values; 0: unknown
+	valueBytes  int  // of all parts, as of the last readVersions
 	memory      budget.Part
 }
 
@@ -214,7 +218,36 @@ func (m *manyRead) read(ctx context.Context) (*readRound, error) {
 	return m.readVersions(ctx, m.keys)
 }
 
+// readValues reserves the memory of large values before this node's replicas copy them: for the results, and for the reply.
 func (m *manyRead) readValues(ctx context.Context, keys [][]byte, memory *budget.Part) (*readRound, error) {
+	account := m.client.session.Account
+	opts := m.client.session.Options
+	var copied atomic.Int64
+	opts.Hold = func(n int) bool {
+		wanted := 2 * copied.Add(int64(n))
+		return wanted <= budget.Allowance || account.TryReserve(int(wanted))
+	}
+	round, err := m.readParts(ctx, keys, opts, memory)
+	if err != errLacksMemory {
+		return round, err
+	}
+	memory.Set(0)
+	m.valueBytes = int(copied.Load())
+	if compat.At(m.features()).RemoteGroups {
+		if _, err := m.readVersions(ctx, keys); err != nil {
+			return nil, err
+		}
+	}
+	if m.valueBytes > m.client.server.cfg.MaxAnswer { // only long values may be that large
+		return nil, errNeedsExecutor
+	}
+	if err := account.Await(2 * m.valueBytes); err != nil {
+		return nil, wire.NoMemory(err)
+	}
+	return m.readParts(ctx, keys, m.client.session.Options, memory)
+}
+
+func (m *manyRead) readParts(ctx context.Context, keys [][]byte, opts caller.Options, memory *budget.Part) (*readRound, error) {
 	c := m.client
 	together := partsTogether
 	if m.largestPart > 0 {
@@ -222,12 +255,14 @@ func (m *manyRead) readValues(ctx context.Context, keys [][]byte, memory *budget
 	}
 	round := &readRound{items: make([]*op.Item, len(keys))}
 	get := func(part []op.Pair) op.Op { return op.MGet{Keys: caller.Keys(part)} }
-	return round, c.doMany(ctx, keys, c.session.Options, get, together, func(part []int, res *op.Result) error {
+	return round, c.doMany(ctx, keys, opts, get, together, func(part []int, res *op.Result) error {
 		round.bytes += res.Payload()
 		if round.bytes > c.server.cfg.MaxAnswer {
 			return wire.LongAnswer(c.server.cfg.MaxAnswer)
 		}
-		memory.Set(round.bytes + len(keys)*(wire.ArgCost+itemCost))
+		if err := memory.Await(round.bytes + len(keys)*(wire.ArgCost+itemCost)); err != nil {
+			return wire.NoMemory(err)
+		}
 		round.add(part, res.Items)
 		return nil
 	})
@@ -245,10 +280,14 @@ func (m *manyRead) readVersions(ctx context.Context, keys [][]byte) (*readRound,
 	case !m.values && (!hasMStat || len(keys) == 1):
 		return m.statEach(ctx, keys)
 	}
-	memory.Set(len(keys) * (wire.ArgCost + itemCost))
+	if err := memory.Await(len(keys) * (wire.ArgCost + itemCost)); err != nil {
+		return nil, wire.NoMemory(err)
+	}
 	round := &readRound{items: make([]*op.Item, len(keys))}
+	m.valueBytes = 0
 	stat := func(part []op.Pair) op.Op { return op.MStat{Keys: caller.Keys(part)} }
 	return round, c.doMany(ctx, keys, c.session.Options, stat, 0, func(part []int, res *op.Result) error {
+		m.valueBytes += int(res.Number)
 		m.largestPart = max(m.largestPart, int(res.Number)+res.Payload())
 		for i, it := range res.Items {
 			isCollection := len(it.Value) > 0

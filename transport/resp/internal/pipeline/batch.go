@@ -147,6 +147,7 @@ func (b *batch) releaseTicket() {
 func (b *batch) close() {
 	b.releaseTicket()
 	for i := range b.units {
+		_ = b.units[i].spooled.Close() // its client has left
 		if t := b.units[i].transaction; t != nil {
 			t.Close()
 		}

@@ -26,7 +26,8 @@ type call struct {
 	bytes    int
 	out      wire.Reply
 
-	refused bool // as a whole, so no unit has a reply
+	mayPostpone bool // it is one read, which can run again
+	refused     bool // as a whole, so no unit has a reply
 }
 
 // startSeries sends the members, one call for each group.
@@ -128,7 +129,10 @@ func (c *call) send() {
 
 // Reply gets the result of send.
 func (c *call) Reply(res op.Result) {
+	postponed := c.postpone(&res)
 	switch {
+	case postponed:
+		c.pipeline.inFlight.done()
 	case len(c.ops) == 1:
 		c.complete([]op.Result{res}, &res)
 	case res.Err.Is(op.ErrRefused):

@@ -34,15 +34,14 @@ func (p *Pipeline) serve(u *unit) {
 	p.beginTracking([]*unit{u})
 	p.takeStages()
 	r := p.NewReply(p.session.Proto())
-	err := p.client.Serve(u.Request, &r)
+	defer r.Release()
+	err := p.runHandler(u, &r)
 	r.Memory.Set(0)
 	u.stages = p.takeStages()
-	if err == nil && r.Over {
-		err = r.Overflow()
-	}
 	switch err {
 	case nil:
 		u.setReply(r.B, p.session.Account)
+		u.spooled = r.TakeSpooled(0)
 	case ErrDismissed:
 		p.replies.Seal()
 	default:
@@ -50,6 +49,36 @@ func (p *Pipeline) serve(u *unit) {
 		u.failWith(err)
 	}
 	p.noteReply(u)
+}
+
+// runHandler repeats a read that has lacked memory. Other handlers wait for it where they are.
+func (p *Pipeline) runHandler(u *unit, r *wire.Reply) (err error) {
+	run := func() {
+		err = p.client.Serve(u.Request, r)
+		if err == nil && r.Over {
+			err = r.Overflow()
+		}
+	}
+	if u.kind != read || u.blocks {
+		if p.session.Account.Held() > 2*budget.Allowance {
+			p.replies.writer.Signal() // it may need the memory of earlier replies
+		}
+		run()
+		return err
+	}
+	r.MaySpool = true
+	shortage := p.withMemory(true, func() int64 {
+		needed := p.session.Account.Try(run)
+		if err == nil {
+			return 0
+		}
+		r.Release()
+		return needed
+	})
+	if shortage != nil {
+		return wire.NoMemory(shortage)
+	}
+	return err
 }
 
 // NewReply returns an empty reply of bounded size. Its memory counts for the connection until the caller releases it.
@@ -117,6 +146,7 @@ func (p *Pipeline) transact(long bool, r *wire.Reply, body func(*command.Tx) err
 	u := p.running
 	var last unitRun
 	run := func(t *exec.Tx, _ int) bool {
+		r.Truncate(0)
 		r.B = reuse.Empty(r.B)
 		writes := t.Writes()
 		tx := p.newTx(t)
@@ -125,7 +155,7 @@ func (p *Pipeline) transact(long bool, r *wire.Reply, body func(*command.Tx) err
 		return false
 	}
 	keys := u.appendKeys(nil)
-	_, commitErr = p.submit(&exec.Job{Units: 1, Run: run, Keys: keys, Long: long, ReadOnly: u.Has(command.ReadOnly)})
+	_, commitErr = p.submit(&exec.Job{Units: 1, Run: run, Keys: keys, Long: long, ReadOnly: u.Has(command.ReadOnly)}, r)
 	if commitErr == nil {
 		u.reads = last.reads
 	}

@@ -44,6 +44,7 @@ func (p *Pipeline) runJob(members []*unit) {
 	b := p.batch
 	j := &job{pipeline: p, units: members, runs: make([]unitRun, len(members)), proto: p.session.Proto(), handsOff: b.singly == 0}
 	j.out = p.NewReply(j.proto)
+	j.out.MaySpool = true
 	if members[0].kind == write {
 		b.singly = max(b.singly-1, 0)
 	}
@@ -56,8 +57,9 @@ func (p *Pipeline) runJob(members []*unit) {
 			return
 		}
 	}
-	done, err := p.submit(description)
+	done, err := p.submit(description, &j.out)
 	j.out.Memory.Set(0)
+	defer j.out.Release()
 	j.units = j.units[:done]
 	switch {
 	case err == nil:
@@ -89,8 +91,8 @@ func (j *job) describe() *exec.Job {
 	return d
 }
 
-// submit lets the executor run a job for this connection. It returns as exec.Executor.Do does.
-func (p *Pipeline) submit(j *exec.Job) (done int, err *op.Error) {
+// submit lets the executor run a job for this connection, which writes r. It returns as exec.Executor.Do does.
+func (p *Pipeline) submit(j *exec.Job, r *wire.Reply) (done int, err *op.Error) {
 	j.User = p.session.User()
 	j.Publisher = p.publisher
 	j.Seen = p.session.Options.Seen
@@ -99,10 +101,20 @@ func (p *Pipeline) submit(j *exec.Job) (done int, err *op.Error) {
 	if p.tracked != nil {
 		j.Observe = p.tracked.Note
 	}
-	ctx, cancel := p.session.Time.For(j.Long || j.MayBeLong)
-	defer cancel()
-	done, err = p.front.Executor.Do(ctx, j)
-	p.tx = nil
+	shortage := p.withMemory(j.ReadOnly, func() (needed int64) {
+		ctx, cancel := p.session.Time.For(j.Long || j.MayBeLong)
+		defer cancel()
+		done, err = p.front.Executor.Do(ctx, j)
+		p.tx = nil
+		if err != exec.ErrMemory {
+			return 0
+		}
+		r.Release()
+		return j.Needed
+	})
+	if shortage != nil {
+		return done, wire.ShortageError(shortage)
+	}
 	return done, err
 }
 
@@ -115,7 +127,7 @@ func (j *job) run(t *exec.Tx, i int) (more bool) {
 		run.start = j.runs[i-1].end
 		run.unserved = slices.Clip(j.runs[i-1].unserved)
 	}
-	j.out.B = j.out.B[:run.start]
+	j.out.Truncate(run.start)
 	j.out.Proto = j.proto
 	writes := t.Writes()
 	p.running = u
@@ -133,7 +145,7 @@ func (j *job) run(t *exec.Tx, i int) (more bool) {
 	run.delivery = tx.Delivery
 	run.reads = tx.Reads
 	j.runs[i] = run
-	if run.wouldBlock || run.dropped || run.end >= batchBytes || i+1 == len(j.units) {
+	if run.wouldBlock || run.dropped || run.end >= batchBytes || j.out.Spools() || i+1 == len(j.units) {
 		return false
 	}
 	return j.units[i+1].mayFollow(run.unserved)
@@ -178,7 +190,7 @@ func runAtomically(tx *command.Tx, r *wire.Reply, body func() error) error {
 	if err != nil {
 		tx.Rollback(before)
 		tx.Delivery = nil
-		r.B = r.B[:start]
+		r.Truncate(start)
 		r.Over = false
 	}
 	return err
@@ -217,6 +229,10 @@ func (j *job) succeed() {
 		u.delivery = run.delivery
 		u.setReply(slices.Clip(j.out.B[run.start:run.end]), p.session.Account)
 		u.dropped = run.dropped
+		if i == len(j.units)-1 {
+			j.out.Truncate(run.end)
+			u.spooled = j.out.TakeSpooled(run.start)
+		}
 	}
 	for _, key := range j.runs[len(j.units)-1].unserved {
 		p.notePush(key)

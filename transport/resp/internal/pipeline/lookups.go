@@ -40,7 +40,7 @@ type lookups struct {
 	out      wire.Reply
 	start    int    // of the burst's replies in out
 	many     bool   // the reads are the keys of an MGET
-	failed   bool   // the last read has no reply, because that is an error. The usual way gives it
+	failed   bool   // the last read has no reply, because that is an error or must wait for memory. The usual way gives it
 	received uint64 // Replicas.Received before the burst
 
 	lastSize int // of the last burst's replies
@@ -115,6 +115,7 @@ func (l *lookups) answerInput(input []byte) (size int, answered []op.Lookup) {
 		begun = time.Now()
 	}
 	n := l.run(false)
+	l.session.Account.EndRequest()
 	if n == 0 {
 		return 0, nil
 	}
@@ -240,7 +241,11 @@ func (l *lookups) atOneInstant() bool {
 
 func (l *lookups) render(i int, res *op.Result) (more bool) {
 	before := len(l.out.B)
+	reserved := l.reserve(i, res)
 	switch {
+	case !reserved:
+		l.failed = true
+		return false
 	case l.asked[i].Elements != nil:
 		command.RenderAnswer(&l.out, l.elements)
 	case res.Err == nil, l.many: // MGET takes a collection for a missing key

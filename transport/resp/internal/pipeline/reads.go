@@ -9,6 +9,9 @@ import (
 // read answers the first unit, and perhaps the reads behind it.
 func (p *Pipeline) read(units []unit) {
 	first := &units[0]
+	if first.lacks > 0 {
+		p.awaitReplyMemory(first)
+	}
 	p.beginTracking(nil)
 	p.lookUpUnits(units)
 	switch {
@@ -48,16 +51,17 @@ func (p *Pipeline) readKeys(units []unit) {
 		if u.done {
 			continue
 		}
-		if u.kind != read || u.op == nil || started[string(u.Key())] {
+		if u.kind != read || u.op == nil || started[string(u.Key())] || i > 0 && u.lacks > 0 {
 			break
 		}
 		concurrent := p.readsConcurrently(u)
 		p.trackRead(u, &u.Request)
 		c := p.newCall(0)
 		c.add(u)
+		c.mayPostpone = u.lacks == 0
 		p.inFlight.add()
 		c.send()
-		if !concurrent || !p.inFlight.any() || p.session.Account.Held() > int64(p.replies.limit) {
+		if !concurrent || !c.mayPostpone || !p.inFlight.any() || p.session.Account.Held() > int64(p.replies.limit) {
 			break
 		}
 		started[string(u.Key())] = true

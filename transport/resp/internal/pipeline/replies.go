@@ -70,6 +70,17 @@ func (q *Replies) Add(text []byte) {
 	}
 }
 
+func (q *Replies) addSpooled(reply *wire.SpooledReply) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.sealed {
+		_ = reply.Close() // it was only written
+		return
+	}
+	q.outbox.AddStream(reply, reply.Size, reply.Memory)
+	q.weighLocked()
+}
+
 // borrow returns a buffer to which the caller appends replies of about n bytes, and which it then gives back.
 func (q *Replies) borrow(n int) (buffer []byte, open bool) {
 	q.mu.Lock()
@@ -140,6 +151,13 @@ func (q *Replies) Writing() bool {
 	return q.running&mayWrite != 0 && !q.stalled
 }
 
+// Activity reports whether a command may be running, and how many bytes of memory the replies take. Any goroutine may call it.
+func (q *Replies) Activity() (running bool, memory int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.running != 0 && !q.stalled, q.outbox.Held()
+}
+
 // Crowded reports whether AwaitRoom may block or fail.
 func (q *Replies) Crowded() bool { return q.crowded.Load() }
 
@@ -169,6 +187,9 @@ func (q *Replies) Take(spare []byte) (burst []byte, more bool) {
 		return spare, true
 	}
 	burst = q.outbox.Take(spare)
+	if q.outbox.Broken() && !q.sealed {
+		q.sealLocked()
+	}
 	if len(burst) > 0 {
 		q.sent.Add(int64(len(burst)))
 	}
@@ -202,7 +223,7 @@ func (q *Replies) Push(p *wire.Push) (size int, ok bool) {
 	}
 	q.pushes = true
 	text := p.In(q.proto)
-	q.outbox.Share(text)
+	q.outbox.Share(text, p.Memory(q.proto))
 	q.weighLocked()
 	q.writer.Signal()
 	return len(text), true
@@ -241,12 +262,19 @@ func (q *Replies) Cut(reason string) {
 	if dropped > 0 || lost != 0 {
 		lost |= q.unsent
 	}
-	if kind, ok := lost.errorKind(); ok {
+	if kind, ok := lost.errorKind(); ok && !q.outbox.Broken() {
 		var r wire.Reply
 		r.Fail(kind + " " + reason)
 		q.outbox.Add(r.B)
 	}
 	q.sealLocked()
+}
+
+// Close drops what the writer has left, after it has ended.
+func (q *Replies) Close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.outbox.Close()
 }
 
 // Progress returns how many bytes were written, and how many are still queued.

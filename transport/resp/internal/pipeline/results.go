@@ -15,6 +15,7 @@ import (
 
 // endStep queues the replies up to the first unit that has none.
 func (p *Pipeline) endStep() {
+	defer p.session.Account.EndRequest()
 	p.reviewCalls()
 	p.running = nil
 	tracked := p.tracked
@@ -50,9 +51,15 @@ func (p *Pipeline) queueReply(u *unit, ended time.Duration) {
 		p.record(u, ended)
 	}
 	p.session.Account.Add(-u.replyCost())
-	if !u.muted {
+	switch {
+	case u.muted:
+		_ = u.spooled.Close() // it was only written
+	case u.spooled != nil:
+		p.replies.addSpooled(u.spooled)
+	default:
 		p.replies.Add(u.reply)
 	}
+	u.spooled = nil
 	u.reply = nil
 	if u.delivery == nil {
 		return

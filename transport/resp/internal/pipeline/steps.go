@@ -111,7 +111,7 @@ func (p *Pipeline) tryStep(units []unit) (begun bool) {
 		return false
 	case first.done:
 		return true
-	case first.kind == read && first.op != nil && first.Has(command.Fast):
+	case first.kind == read && first.op != nil && first.Has(command.Fast) && first.lacks == 0:
 		p.read(units)
 		return true
 	case first.kind == write:

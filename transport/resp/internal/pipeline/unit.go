@@ -69,13 +69,15 @@ type unit struct {
 	long       bool          // it gets more time
 	largeReply bool          // its result fits into no message between nodes
 	order      readOrder     // of a read, as of the last plan
+	lacks      int32         // bytes of memory for which a postponed read waits
 
 	done     bool
 	refused  bool // it has not run
 	dropped  bool // the executor could not run it, although the units before it were committed
 	reply    []byte
-	short    [16]byte // memory for most replies to writes
-	delivery []byte   // its key, if elements were popped
+	spooled  *wire.SpooledReply // if it is not nil, reply lacks its long values
+	short    [16]byte           // memory for most replies to writes
+	delivery []byte             // its key, if elements were popped
 	stages   op.Stages
 	reads    stats.Reads
 }

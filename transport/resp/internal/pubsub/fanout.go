@@ -1,11 +1,13 @@
 package pubsub
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 )
 
@@ -41,11 +43,16 @@ func fitDelivery[T any](items []T, sizeOf func(T) int) int {
 // fanOut adds the answers of the other nodes to answers.
 func (h *Broker) fanOut(ctx context.Context, list []Message, answers []Answer) {
 	var parcels []*parcel
+	var whole *budget.Shared
 	for _, node := range h.peers.Others() {
 		l := h.linkTo(node)
 		p := l.directory.route(h.peers.Connection(node), list, answers)
 		if p == nil {
 			continue
+		}
+		if len(p.messages) == len(list) && p.size > budget.Step {
+			whole = cmp.Or(whole, &budget.Shared{Size: p.size})
+			p.shared = whole
 		}
 		if p.essential || !l.down() {
 			l.enqueue(p)

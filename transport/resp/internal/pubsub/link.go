@@ -44,8 +44,9 @@ type parcel struct {
 	positions []int    // of each message in the publisher's list
 	expected  []Answer // by the directory. They count if the node does not answer
 	size      int
-	awaited   bool // the node may have subscribers for it
-	essential bool // its loss would be a gap
+	shared    *budget.Shared // the memory of the messages, which other links have too. It may be nil
+	awaited   bool           // the node may have subscribers for it
+	essential bool           // its loss would be a gap
 
 	published time.Time
 	last      uint64 // the sequence number of its last message
@@ -151,7 +152,11 @@ func (l *link) appendLocked(p *parcel) {
 	p.last = l.sequence
 	l.queue = append(l.queue, p)
 	l.backlog += p.size
-	l.memory.Add(int64(p.size))
+	if p.shared != nil {
+		l.memory.Pin(p.shared)
+	} else {
+		l.memory.Add(int64(p.size))
+	}
 }
 
 func (l *link) appendSkippedFencesLocked() {
@@ -167,7 +172,11 @@ func (l *link) removeLocked(count int) {
 	for _, p := range l.queue[:count] {
 		p.release(nil)
 		l.backlog -= p.size
-		l.memory.Add(-int64(p.size))
+		if p.shared != nil {
+			l.memory.Unpin(p.shared)
+		} else {
+			l.memory.Add(-int64(p.size))
+		}
 	}
 	clear(l.queue[:count])
 	l.queue = l.queue[count:]

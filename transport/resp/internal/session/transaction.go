@@ -27,6 +27,7 @@ type Transaction struct {
 
 	longBytes int // the part of Bytes in long values
 	open      bool
+	dropped   bool // see DropQueue
 	watched   map[string]*watchedKey
 	overfull  bool // WATCH has failed for keys that watched has no room for
 	watcher   *Watcher
@@ -35,6 +36,9 @@ type Transaction struct {
 
 // InMulti reports whether commands are queued.
 func (s *Session) InMulti() bool { return s.transaction.open }
+
+// QueuedBytes returns the memory of the queued commands.
+func (s *Session) QueuedBytes() int { return s.transaction.Bytes }
 
 // InTransaction reports whether commands are queued, or keys are watched.
 func (s *Session) InTransaction() bool { return s.transaction.open || s.transaction.Watches() }
@@ -49,6 +53,9 @@ func (s *Session) BeginMulti() {
 // Queue adds a command to the transaction.
 func (s *Session) Queue(q command.Request) error {
 	t := &s.transaction
+	if t.dropped {
+		return nil
+	}
 	size := t.Bytes + queuedCost
 	long := t.longBytes
 	for _, arg := range q.Args {
@@ -77,6 +84,17 @@ func (s *Session) Queue(q command.Request) error {
 
 // Abort lets EXEC fail, if commands are queued.
 func (s *Session) Abort() { s.transaction.Aborted = s.transaction.open }
+
+// DropQueue is Abort for a transaction that has lacked memory. It keeps none of the commands, including those that follow.
+func (s *Session) DropQueue() {
+	if s.InMulti() {
+		s.Discard()
+		s.BeginMulti()
+		s.Abort()
+		s.transaction.dropped = true
+		s.Account.EndRequest()
+	}
+}
 
 // EndMulti hands the transaction over. The caller must close it.
 func (s *Session) EndMulti() *Transaction {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 )
@@ -57,8 +58,14 @@ func LongAnswer(limit int) LimitError {
 }
 
 // NoMemory is the error for a budget.Shortage.
-func NoMemory(shortage error) LimitError {
-	return LimitError(ErrorOf(&op.Error{Kind: op.KindOutOfMemory, Message: shortage.Error()}))
+func NoMemory(shortage error) LimitError { return LimitError(ErrorOf(ShortageError(shortage))) }
+
+// ShortageError is the error of an operation for a budget.Shortage: OOM if the request can never fit, and otherwise TRYAGAIN.
+func ShortageError(shortage error) *op.Error {
+	if budget.IsFinal(shortage) {
+		return &op.Error{Kind: op.KindOutOfMemory, Message: shortage.Error()}
+	}
+	return &op.Error{Kind: op.KindLocked, Message: shortage.Error()}
 }
 
 // Excerpt returns as much of an argument as an error repeats.

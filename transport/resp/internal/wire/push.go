@@ -1,10 +1,13 @@
 package wire
 
+import "github.com/ringraft/ringraft/internal/budget"
+
 // Push is an array that a client gets without having asked for it. Its parts are texts, numbers, lists of texts, and nil for nothing. Subscribers share
 // its memory.
 type Push struct {
-	parts []any
-	texts [4][]byte // by version of the protocol
+	parts  []any
+	texts  [4][]byte        // by version of the protocol
+	memory [2]budget.Shared // of the texts in RESP2 and RESP3
 }
 
 func NewPush(parts ...any) *Push { return &Push{parts: parts} }
@@ -12,7 +15,7 @@ func NewPush(parts ...any) *Push { return &Push{parts: parts} }
 // NewStatusPush returns a push that is a status reply. line must have no line break.
 func NewStatusPush(line string) *Push {
 	text := []byte("+" + line + "\r\n")
-	return &Push{texts: [4][]byte{2: text, 3: text}}
+	return &Push{texts: [4][]byte{2: text, 3: text}, memory: [2]budget.Shared{{Size: len(text)}, {Size: len(text)}}}
 }
 
 // In returns the push in a version of the protocol.
@@ -44,5 +47,9 @@ func (p *Push) In(proto int) []byte {
 		}
 	}
 	p.texts[proto] = r.B
+	p.Memory(proto).Size = cap(r.B)
 	return r.B
 }
+
+// Memory returns that of a result of In.
+func (p *Push) Memory(proto int) *budget.Shared { return &p.memory[proto/3] }

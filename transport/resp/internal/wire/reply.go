@@ -18,9 +18,12 @@ type Reply struct {
 	Most   int         // maximum size of b; 0: no limit
 	Over   bool        // the limit was exceeded, so the answer is incomplete
 	Memory budget.Part // counts the memory of b, if b has a limit
+	// MaySpool lets long values stay out of B, see spool.go.
+	MaySpool bool
 
 	long     int   // bytes of long values, which may exceed Most
-	shortage error // of memory for them
+	shortage error // of memory
+	spooled  []spooledValue
 }
 
 // MaxReply is the usual value of Reply.Most. A lower one also limits long values.
@@ -62,23 +65,24 @@ func (r *Reply) Fits(n int) bool {
 
 // grow makes room for n bytes in all. It returns false if there is no memory, or if the connection is being closed.
 func (r *Reply) grow(n int) bool {
-	if r.long > 0 {
-		n += LargeAnswer + len(r.B)/4 // for the values that follow
-		r.shortage = r.Memory.Borrow(n)
-	} else {
-		n = max(n, min(2*cap(r.B), r.Most+HeadSize))
-		r.Memory.Set(n)
-		r.shortage = nil
+	next := 2 * cap(r.B)
+	if cap(r.B) > doublingLimit {
+		next = cap(r.B) + cap(r.B)/4
 	}
-	if r.shortage != nil || n > LargeAnswer && !r.Memory.Account.Await() {
+	if r.long > 0 {
+		n += budget.Allowance // for the values that follow
+	}
+	n = max(n, min(next, r.Most+r.long+HeadSize))
+	r.shortage = r.Memory.Await(n)
+	if r.shortage != nil {
 		return false
 	}
 	r.B = longcopy.Append(make([]byte, 0, n), r.B)
 	return true
 }
 
-// LargeAnswer is how many bytes an answer may take without waiting for memory.
-const LargeAnswer = 64 << 10
+// doublingLimit is the size in bytes beyond which a reply grows in smaller steps.
+const doublingLimit = 16 << 20
 
 // HeadSize is how many bytes an answer has at most besides its text: type, length and line ends.
 const HeadSize = 32
@@ -130,21 +134,26 @@ func (r *Reply) Bulk(v []byte) { addBulk(r, v) }
 func (r *Reply) Text(s string) { addBulk(r, s) }
 
 func addBulk[Text string | []byte](r *Reply, text Text) {
-	if r.fitsValue(len(text)) {
+	if IsLong(len(text)) {
+		r.BulkOf(len(text), func(at int, into []byte) { longcopy.Append(into[:0:len(into)], text[at:at+len(into)]) })
+		return
+	}
+	if r.Fits(len(text)) {
 		r.head('$', int64(len(text)))
 		r.B = append(longcopy.Append(r.B, text), "\r\n"...)
 	}
 }
 
-// BulkOf appends a string of n bytes, which fill writes in place.
-func (r *Reply) BulkOf(n int, fill func(into []byte)) {
-	if !r.fitsValue(n) {
+// BulkOf appends a long string of n bytes. fill copies them from a position on.
+func (r *Reply) BulkOf(n int, fill func(at int, into []byte)) {
+	spooled := r.spool(n, fill)
+	if spooled || !r.fitsValue(n) {
 		return
 	}
 	r.head('$', int64(n))
 	start := len(r.B)
 	r.B = slices.Grow(r.B, n+2)[:start+n]
-	fill(r.B[start:])
+	fill(0, r.B[start:])
 	r.B = append(r.B, "\r\n"...)
 }
 

@@ -50,7 +50,7 @@ type Reader struct {
 	Size int // size of the present command's arguments, with their cost
 
 	long     int   // the part of Size in long values
-	shortage error // of memory for one of them
+	shortage error // of memory for an argument
 }
 
 // Wait waits for the first bytes of the next command. It returns errors of the stream.
@@ -113,6 +113,10 @@ func (r *Reader) array() ([][]byte, error) {
 			return nil, err
 		}
 		args = append(args, arg)
+		if r.shortage != nil {
+			clear(args[1:])
+			args = args[:1]
+		}
 	}
 	if r.shortage != nil {
 		return nil, r.shortage
@@ -145,12 +149,8 @@ func (r *Reader) bulk(others [][]byte) ([]byte, error) {
 		return nil, r.Discard(n + 2)
 	}
 	b, err := r.Take(n + 2)
-	if _, skipped := errors.AsType[*budget.Shortage](err); skipped {
-		r.shortage = err
-		return nil, nil
-	}
 	if err != nil {
-		return nil, err
+		return nil, r.noteShortage(err)
 	}
 	if b[n] != '\r' || b[n+1] != '\n' {
 		return nil, breach("expected CRLF after a bulk of %d bytes", n)
@@ -164,6 +164,7 @@ func isRestore(args [][]byte) bool {
 
 // count adds an argument of n bytes to the size of the command.
 func (r *Reader) count(n int) error {
+	before := r.Size
 	r.Size += n + ArgCost
 	if IsLong(n) {
 		r.long += n
@@ -173,9 +174,19 @@ func (r *Reader) count(n int) error {
 		return breach("invalid bulk length: the limit is %d bytes for a command", MaxRequest)
 	case r.long > MaxLongValues:
 		return breach("invalid bulk length: the limit is %d bytes for the long values of a command", MaxLongValues)
-	case IsLong(n) && r.shortage == nil:
-		r.shortage = r.Memory.Account.Afford(int64(n))
+	case r.shortage == nil && n <= stream.BlockSize && r.Size/budget.Allowance > before/budget.Allowance:
+		return r.noteShortage(r.Await(2 * budget.Allowance)) // Take reserves only for longer arguments
 	}
+	return nil
+}
+
+// noteShortage lets the rest of the command be skipped. It returns other errors.
+func (r *Reader) noteShortage(err error) error {
+	if _, isShortage := errors.AsType[*budget.Shortage](err); !isShortage {
+		return err
+	}
+	r.shortage = err
+	r.Abandon()
 	return nil
 }
 

@@ -1,0 +1,273 @@
+package budget
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// A review grants memory to the waiters in their order. If the next one cannot go on, it tries these remedies, the mildest first:
+//
+//  1. Wait for the running requests.
+//  2. Evict records.
+//  3. Close the connections of stalled clients.
+//  4. Refuse younger waiters that hold memory. That is only needed for a request that takes over half of all memory.
+
+// review is one look at a budget.
+type review struct {
+	budget  *Budget
+	room    Room
+	holders map[*seat]*holder // waiters, and seats beyond their Allowance
+	idle    int64             // bytes of the other seats
+	shared  int64
+	blocked []*waiter // by ticket
+}
+
+// review reports whether memory is still short.
+func (b *Budget) review(waiters []*waiter, shortSince time.Time) (short bool) {
+	r := review{budget: b, room: b.room(), holders: map[*seat]*holder{}}
+	r.observe(waiters, shortSince)
+	r.grant(waiters)
+	loan := Loan{Bytes: r.noteBorrower()}
+	if len(r.blocked) > 0 {
+		next := r.nextWaiter()
+		awaited := r.unblock(next)
+		if awaited > loan.Bytes {
+			loan = Loan{Bytes: awaited, EvictsLong: next.seat.account.source.Load() <= LongValue || r.holders[next.seat].stuck}
+		}
+	}
+	r.enforceLimit()
+	b.loan.Store(&loan)
+	if loan.Bytes > r.room.Spare && r.room.Evictable > 0 {
+		b.Node.Evict()
+	}
+	for _, w := range waiters {
+		if w.kind == backpressure && !w.seat.crowded() {
+			w.finish(nil)
+		}
+	}
+	return b.Waiting() > 0 || b.borrower.Load() != nil || loan.Bytes > 0 || b.exceeded()
+}
+
+func (r *review) observe(waiters []*waiter, shortSince time.Time) {
+	now := time.Now()
+	for _, w := range waiters {
+		if w.kind != backpressure {
+			r.holders[w.seat] = w.seat.observe(true, now, shortSince)
+		}
+	}
+	var large []*seat
+	r.budget.mu.Lock()
+	for s := range r.budget.seats {
+		switch {
+		case r.holders[s] != nil:
+		case s.charged.Load()+s.account.pinned.Load() > Allowance:
+			large = append(large, s)
+		default:
+			s.clock = progressClock{}
+			r.idle += s.charged.Load()
+		}
+	}
+	r.budget.mu.Unlock()
+	for _, s := range large {
+		r.holders[s] = s.observe(false, now, shortSince)
+	}
+	r.shared = r.budget.shared.Load()
+}
+
+// ledger adds up a forecast. Shared memory stays as far as some holders keep it.
+func (r *review) ledger(returned forecast, keepsShared func(*holder) bool) *ledger {
+	l := &ledger{limit: r.budget.Limit(), returned: returned, used: r.idle}
+	var pinned int64
+	for _, h := range r.holders {
+		l.count(h, 1)
+		if keepsShared(h) {
+			pinned += h.pinned
+		}
+	}
+	l.used += min(pinned, r.shared)
+	return l
+}
+
+func (r *review) present() *ledger { return r.ledger(atPresent, func(*holder) bool { return true }) }
+
+func (r *review) drained() *ledger {
+	return r.ledger(afterDraining, func(h *holder) bool { return h.stalled && !h.leaving })
+}
+
+func (r *review) unstalled() *ledger {
+	return r.ledger(withoutStalled, func(*holder) bool { return false })
+}
+
+// roomFor returns the memory outside the budget that a waiter can have now, and that it can have at best.
+func (r *review) roomFor(w *waiter) (now, best Room) {
+	if w.kind == strangersReservation {
+		return Room{}, Room{}
+	}
+	best = r.room
+	best.Evictable = max(best.Evictable-w.seat.account.source.Load(), 0)
+	if !w.seat.account.reading.Load() {
+		best.ForReads = 0
+	}
+	return Room{Spare: best.Spare, ForReads: best.ForReads}, best
+}
+
+// grant ends the waits that can end now.
+func (r *review) grant(waiters []*waiter) {
+	l := r.present()
+	for _, w := range waiters {
+		if w.kind == backpressure {
+			continue
+		}
+		h := r.holders[w.seat]
+		n := w.lacks()
+		room, best := r.roomFor(w)
+		hasTurn := len(r.blocked) == 0 || w.continues && h.request == l.largest && h.request > 0
+		wanted := h.bytes - h.unsent + n
+		most := l.limit - r.idle + best.Spare + best.Evictable + best.Pending + best.ForReads
+		switch {
+		case l.admitsAsSmall(h, n), hasTurn && l.admits(h, n, room):
+			l.count(h, -1)
+			*h = holder{seat: h.seat, bytes: h.bytes + n, request: h.request + n, unsent: h.unsent, pinned: h.pinned, leaving: h.leaving}
+			l.count(h, 1)
+			if l.used > l.limit && h.request == l.largest {
+				r.budget.borrower.Store(h.seat) // first, so that the budget never looks exceeded
+			}
+			w.finish(nil)
+		case wanted > most && !l.isSmall(wanted):
+			h.waits = false
+			w.finish(&Shortage{Wanted: wanted, Final: true, Limit: max(most, 0), whose: r.budget.Whose})
+		case w.trying:
+			h.waits = false
+			w.finish(w.shortage())
+		default:
+			r.blocked = append(r.blocked, w)
+		}
+	}
+}
+
+// noteBorrower returns how many bytes of the records' share the largest request uses.
+func (r *review) noteBorrower() (loan int64) {
+	l := r.present()
+	h := r.heaviest(func(h *holder) int64 { return h.request })
+	if h == nil || l.used <= l.limit {
+		r.budget.borrower.Store(nil)
+		return 0
+	}
+	r.budget.borrower.Store(h.seat)
+	loan = min(l.excess(0), h.request)
+	if h.forRead.Load() {
+		loan -= r.room.ForReads
+	}
+	return max(loan, 0)
+}
+
+// heaviest returns nil if no holder weighs more than the Allowance.
+func (r *review) heaviest(weight func(*holder) int64) (found *holder) {
+	most := int64(Allowance)
+	for _, h := range r.holders {
+		if weight(h) > most {
+			found = h
+			most = weight(h)
+		}
+	}
+	return found
+}
+
+// nextWaiter returns the waiter that will go on first: the largest request, or else the oldest one.
+func (r *review) nextWaiter() *waiter {
+	l := r.unstalled()
+	for _, w := range r.blocked {
+		if w.continues && l.largest > 0 && l.requestOf(r.holders[w.seat]) == l.largest {
+			return w
+		}
+	}
+	return r.blocked[0]
+}
+
+// unblock applies the remedies for a waiter. It returns how many bytes of the records' share that needs.
+func (r *review) unblock(w *waiter) (loan int64) {
+	h := r.holders[w.seat]
+	n := w.lacks()
+	_, room := r.roomFor(w)
+	fits := func(l *ledger) bool { return l.admits(h, n, room) }
+	r.closeStalled(fits)
+	if l := r.drained(); fits(l) {
+		return l.excess(n) - room.ForReads
+	}
+	if h.stuck {
+		r.refuseYounger(w, fits)
+	}
+	return 0
+}
+
+// closeStalled closes the connections of stalled clients, the largest first, if that and nothing else makes something fit.
+func (r *review) closeStalled(fits func(*ledger) bool) {
+	if !fits(r.unstalled()) {
+		return
+	}
+	for !fits(r.drained()) {
+		h := r.heaviest(func(h *holder) int64 {
+			if !h.stalled || h.leaving {
+				return 0
+			}
+			return h.bytes + h.pinned
+		})
+		if h == nil {
+			return
+		}
+		r.close(h, "has stalled with")
+	}
+}
+
+// refuseYounger ends a deadlock: it refuses the youngest waiters whose memory lets the next one go on.
+func (r *review) refuseYounger(next *waiter, fits func(*ledger) bool) {
+	var victims []*waiter
+	for _, w := range slices.Backward(r.blocked) {
+		h := r.holders[w.seat]
+		if w.seat != next.seat && h.stuck && !h.leaving && h.request > 0 && !fits(r.unstalled()) {
+			h.leaving = true
+			victims = append(victims, w)
+		}
+	}
+	helps := fits(r.unstalled())
+	for _, w := range victims {
+		r.holders[w.seat].leaving = helps
+		if helps {
+			w.seat.account.Progress(leastProgress) // its client has not stalled
+			w.finish(w.shortage())
+		}
+	}
+}
+
+// enforceLimit deals with memory that was taken without a reservation, or that records have taken since.
+func (r *review) enforceLimit() {
+	outside := r.room.Spare + r.room.ForReads
+	r.closeStalled(func(l *ledger) bool { return l.used-l.limit <= min(l.largest, outside+r.room.Evictable) })
+	for {
+		l := r.ledger(afterClosing, func(h *holder) bool { return !h.leaving })
+		if l.excess(0) <= l.limit/4+max(l.largest, outside) {
+			return
+		}
+		h := r.heaviest((*holder).unreserved)
+		if h == nil {
+			return
+		}
+		r.close(h, "holds most:")
+	}
+}
+
+// unreserved returns the bytes for which a connection can be closed at once. One message is never too much.
+func (h *holder) unreserved() int64 {
+	if h.leaving || h.account.end == nil {
+		return 0
+	}
+	return h.bytes - h.request + max(h.pinned-h.account.lastPin.Load(), 0)
+}
+
+func (r *review) close(h *holder, fault string) {
+	h.leaving = true
+	h.account.evict(fmt.Sprintf("%s hold more than the %d bytes of memory that this node has for them, and this connection %s %d bytes",
+		cmp.Or(r.budget.Whose, "clients"), r.budget.Limit(), fault, h.bytes+h.pinned))
+}

@@ -1,0 +1,231 @@
+package budget
+
+import (
+	"errors"
+	"math/rand/v2"
+	"os"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
+)
+
+// The states of a request.
+const (
+	waits    = "waits"
+	granted  = "granted"
+	refused  = "refused for now"
+	tooLarge = "refused for good"
+)
+
+type request struct{ state atomic.Value }
+
+// ask takes n bytes in the background.
+func ask(a *Account, n int) *request {
+	r := new(request)
+	r.state.Store(waits)
+	go func() {
+		switch err := a.Await(n); {
+		case err == nil:
+			a.Add(int64(n))
+			r.state.Store(granted)
+		case IsFinal(err):
+			r.state.Store(tooLarge)
+		default:
+			r.state.Store(refused)
+		}
+	}()
+	synctest.Wait()
+	return r
+}
+
+func (r *request) want(t *testing.T, when, state string) {
+	t.Helper()
+	time.Sleep(3 * reviewPeriod)
+	synctest.Wait()
+	if got := r.state.Load(); got != state {
+		t.Fatalf("%s: %s, want %s", when, got, state)
+	}
+}
+
+// cache is a node that evicts exactly what is asked for.
+type cache struct {
+	budget *Budget
+	mu     sync.Mutex
+	room   Room
+}
+
+func withRoom(limit int64, room Room) *Budget {
+	b := New(limit)
+	b.Node = &cache{budget: b, room: room}
+	return b
+}
+
+func (c *cache) Room() Room {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.room
+}
+
+func (c *cache) Evict() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	freed := min(c.budget.Loan().Bytes-c.room.Spare, c.room.Evictable)
+	c.room.Spare += freed
+	c.room.Evictable -= freed
+}
+
+func (*cache) TempFile(int64) (*os.File, error) { return nil, errors.ErrUnsupported }
+
+func TestRequestsTakeTurnsAndSmallOnesPass(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := withRoom(48*mib, Room{Spare: 40 * mib})
+		first := b.Open(nil)
+		second := b.Open(nil)
+		ask(first, 60*mib).want(t, "more than the limit", granted)
+		if b.Used() != 0 || b.Lent() != 60*mib || b.Loan().Bytes != 12*mib {
+			t.Errorf("%d bytes are used and %d lent, %d of them by the records", b.Used(), b.Lent(), b.Loan().Bytes)
+		}
+		older := ask(second, 85*mib)
+		first.Add(-60 * mib)
+		older.want(t, "while the value passes to another part", waits)
+		first.Add(60 * mib)
+		first.EndRequest()
+		younger := ask(first, 10*mib)
+		younger.want(t, "the holder's next request, which would fit", waits)
+		ask(b.Open(nil), mib).want(t, "a small request", granted)
+		ask(b.Open(nil), 89*mib).want(t, "more than there is", tooLarge)
+		first.Add(-60 * mib)
+		older.want(t, "after the reply", granted)
+		time.Sleep(MaxWait - time.Second)
+		younger.want(t, "shortly before the end of the wait", waits)
+		time.Sleep(time.Second)
+		younger.want(t, "after it", refused)
+	})
+}
+
+func TestRecordsAreEvictedOnlyIfWaitingCannotHelp(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := withRoom(48*mib, Room{Evictable: 200 * mib, ForReads: 50 * mib})
+		reader := b.Open(nil)
+		writer := b.Open(nil)
+		reader.SetReading(true)
+		ask(reader, 90*mib).want(t, "a read", granted)
+		write := ask(writer, 40*mib)
+		write.want(t, "a write beside it", waits)
+		reader.Close()
+		write.want(t, "after the read", granted)
+		ask(b.Open(nil), 250*mib).want(t, "more than an empty node has", tooLarge)
+		if err := b.Open(nil).AwaitWithinLimit(50 * mib); !IsFinal(err) {
+			t.Errorf("a client without a login: %v", err)
+		}
+		if needed := writer.Try(func() { _ = writer.Await(60 * mib) }); needed != 100*mib {
+			t.Errorf("an attempt needs %d bytes, want 100 MiB", needed)
+		}
+		copier := b.Open(nil)
+		copier.SetSource(130 * mib)
+		ask(copier, 130*mib).want(t, "only without the value that it reads", tooLarge)
+		if evicted := b.room().Spare; evicted != 0 {
+			t.Fatalf("%d bytes were evicted so far", evicted)
+		}
+		ask(writer, 60*mib).want(t, "beyond the limit", granted)
+		if evicted := b.room().Spare; evicted != 52*mib {
+			t.Errorf("%d bytes were evicted, want 52 MiB", evicted)
+		}
+	})
+}
+
+func TestOnlyAStalledClientIsClosedAndOnlyForAWaiter(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := New(100 * mib)
+		ends := ends{why: map[string]string{}}
+		slow := ends.open(b, "slow")
+		served := ends.open(b, "served")
+		served.Watch(func() Activity { return Activity{Serving: true} })
+		ask(slow, 50*mib)
+		ask(served, 20*mib)
+		ask(ends.open(b, "modest"), 10*mib)
+		time.Sleep(time.Minute)
+		ends.want(t, "while nobody waits")
+		next := ask(b.Open(nil), 80*mib)
+		for range 10 {
+			time.Sleep(StallTime / 2)
+			slow.Progress(leastProgress)
+		}
+		ends.want(t, "while it reads")
+		time.Sleep(2 * StallTime)
+		ends.want(t, "after it has stopped", "slow")
+		slow.Close()
+		served.Close()
+		next.want(t, "after that", granted)
+	})
+}
+
+func TestTheYoungestWaiterYieldsToARequestThatNeedsNearlyEverything(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := New(100 * mib)
+		accounts := []*Account{b.Open(nil), b.Open(nil), b.Open(nil)}
+		var requests []*request
+		for _, a := range accounts {
+			ask(a, 20*mib).want(t, "the first part", granted)
+		}
+		for _, a := range accounts {
+			requests = append(requests, ask(a, 55*mib))
+		}
+		time.Sleep(StallTime)
+		requests[2].want(t, "the youngest", refused)
+		accounts[2].Close()
+		requests[0].want(t, "the oldest", granted)
+		accounts[0].Close()
+		requests[1].want(t, "the other one", granted)
+	})
+}
+
+// Requests grow in random steps while they hold their earlier ones, up to half of all memory.
+func TestGrowingRequestsAllFinishWithinTheMemory(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(30) {
+		bubble.Test(t, func(t *testing.T) {
+			const limit = 48 * mib
+			spare := int64(seed%3) * 40 * mib
+			b := withRoom(limit, Room{Spare: spare})
+			var taken atomic.Int64
+			var clients sync.WaitGroup
+			for client := range uint64(20) {
+				clients.Go(func() {
+					random := rand.New(rand.NewPCG(seed, client))
+					a := b.Open(func(reason string) { t.Errorf("seed %d: %s", seed, reason) })
+					for range 5 {
+						for left := (limit + spare) / 2 >> random.IntN(5); left > Allowance; {
+							step := 1 + random.Int64N(left)
+							if err := a.Await(int(step)); err != nil {
+								t.Errorf("seed %d: %v", seed, err)
+							}
+							a.Add(step)
+							left -= step
+							all := taken.Add(step)
+							if all > limit+limit/8+spare {
+								t.Errorf("seed %d: %d bytes are taken", seed, all)
+							}
+							time.Sleep(time.Duration(random.IntN(10)) * time.Millisecond)
+						}
+						taken.Add(-a.Held())
+						a.Add(-a.Held())
+						a.EndRequest()
+					}
+				})
+			}
+			clients.Wait()
+			if b.used.Load() != 0 || b.granted.Load() != 0 {
+				t.Errorf("seed %d: %d bytes are left, %d of them granted", seed, b.used.Load(), b.granted.Load())
+			}
+		})
+	}
+}

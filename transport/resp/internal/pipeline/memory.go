@@ -1,0 +1,87 @@
+package pipeline
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// A unit learns how much memory it needs only when it runs. If that is not free, the unit drops what it has computed, waits its turn, and
+// runs again. So it holds no keys while it waits, and the wait is no part of its time limit. See package budget.
+
+// withMemory repeats an attempt until it has had enough memory. An attempt that lacks some has no effect, and returns how many bytes the
+// account would have held.
+func (p *Pipeline) withMemory(reads bool, attempt func() (needed int64)) error {
+	account := p.session.Account
+	wasReading := account.SetReading(reads)
+	defer account.SetReading(wasReading)
+	needed := attempt()
+	if needed == 0 {
+		return nil
+	}
+	deadline := time.Now().Add(budget.MaxWait)
+	extra := int64(2 * budget.Allowance)
+	for needed > 0 && time.Now().Before(deadline) {
+		err := p.awaitMemory(int(needed + extra - account.Held()))
+		shortage, refused := errors.AsType[*budget.Shortage](err)
+		if refused && shortage.Final && shortage.Wanted-shortage.Limit < extra {
+			left := extra - (shortage.Wanted - shortage.Limit)
+			err = p.awaitMemory(int(needed + left/2 - account.Held()))
+		}
+		if err != nil {
+			return err
+		}
+		needed = attempt()
+		extra = needed / 2 // it grows step by step, and must not run again for each
+	}
+	if needed > 0 {
+		return &budget.Shortage{Wanted: needed}
+	}
+	return nil
+}
+
+func (p *Pipeline) awaitMemory(n int) (err error) {
+	p.Block(func() { err = p.session.Account.Await(n) })
+	return err
+}
+
+// postpone reports whether the result of a direct read must be dropped, because there is no memory for its reply now.
+func (c *call) postpone(res *op.Result) bool {
+	if !c.mayPostpone {
+		return false
+	}
+	size := res.Payload()
+	if size <= budget.Allowance {
+		return false
+	}
+	size += size / 4 // the heads of elements
+	reserved := c.pipeline.session.Account.TryReserve(size)
+	if !reserved {
+		c.units[0].lacks = int32(size)
+	}
+	return !reserved
+}
+
+// awaitReplyMemory waits for the memory of a postponed read. Otherwise it refuses the read.
+func (p *Pipeline) awaitReplyMemory(u *unit) {
+	p.session.Account.SetReading(true)
+	defer p.session.Account.SetReading(false)
+	if err := p.awaitMemory(int(u.lacks)); err != nil {
+		p.refuse(u, wire.Error(wire.NoMemory(err)))
+	}
+}
+
+// reserve reports whether there is memory for a reply of a burst.
+func (l *lookups) reserve(i int, res *op.Result) bool {
+	size := len(res.Value)
+	if l.asked[i].Elements != nil {
+		size = len(l.elements.Value)
+		for _, element := range l.elements.List {
+			size += len(element)
+		}
+	}
+	return size <= budget.Allowance || l.session.Account.TryReserve(size)
+}
