@@ -56,3 +56,24 @@ func TestAFlushInATransactionGivesUpIfKeysKeepComing(t *testing.T) {
 	}
 	other.want("DBSIZE", ":0")
 }
+
+// The pop has run in the pusher's transaction, which the flush must not take for its own.
+func TestAFlushWorksAfterAPushHasServedItsClient(t *testing.T) {
+	t.Parallel()
+	_, address := startServer(t, ServerConfig{Node: newTestNode(t)})
+	worker := dial(t, address)
+	pusher := dial(t, address)
+	for range 5 {
+		worker.send("BLPOP jobs 0")
+		for blocked := false; !blocked; {
+			blocked = strings.Contains(pusher.do("INFO clients"), "blocked_clients:1")
+		}
+		pusher.want("SET k v", "+OK")
+		pusher.want("RPUSH jobs a", ":1")
+		if got := worker.read(); got != "[jobs a]" {
+			t.Fatal(got)
+		}
+		worker.want("FLUSHDB", "+OK")
+		pusher.want("EXISTS k", ":0")
+	}
+}

@@ -36,6 +36,7 @@ func (g *Guest) Take(t *exec.Tx, key []byte) (taking waiting.Taking) {
 	}
 	g.reply = wire.Reply{Proto: p.session.Proto(), Most: batchBytes}
 	tx := p.newTx(t)
+	defer func() { p.tx = nil }()
 	var err error
 	t.RunAs(user, func() {
 		err = runAtomically(tx, &g.reply, func() error { return g.run(tx, key) })
