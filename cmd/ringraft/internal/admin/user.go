@@ -56,6 +56,15 @@ Examples:
 				Action: con.ConnectedAction(1, 1, changeUser),
 			},
 			{
+				Name: "limit", Usage: "change a user's limits", ArgsUsage: "NAME",
+				Description: `Only the given limits change, and 0 removes one. The user keeps its permissions, including the
+rules of ACL SETUSER.
+
+Examples:
+  ringraft user limit shop --max-connections 100`,
+				Flags: console.WithClientFlags(limitFlags()...), Action: con.ConnectedAction(1, 1, limitUser),
+			},
+			{
 				Name: "secret", Usage: "rotate a user's secret", ArgsUsage: "NAME",
 				Description: `The old secret stays valid, so that programs can switch one by one. A third secret revokes the
 first one. With --revoke, all older ones are revoked at once.
@@ -82,10 +91,15 @@ Examples:
 }
 
 func rightsFlags() []cli.Flag {
-	return []cli.Flag{
+	return append([]cli.Flag{
 		&cli.StringFlag{Name: "reads", Usage: "`PREFIXES` of keys, and of names of locks, that the user may read"},
 		&cli.StringFlag{Name: "writes", Usage: "`PREFIXES` that the user may read and write. * is all keys"},
 		&cli.StringFlag{Name: "may", Usage: "`ABILITIES`: scan, script, protect, admin"},
+	}, limitFlags()...)
+}
+
+func limitFlags() []cli.Flag {
+	return []cli.Flag{
 		&cli.IntFlag{Name: "max-connections", Usage: "`NUMBER` of connections that the user may have to each node", DefaultText: "no limit"},
 		&cli.StringFlag{Name: "max-memory", Usage: "`SIZE` of the requests and answers that each node may hold for the user", Value: "0", DefaultText: "no limit"},
 		&cli.IntFlag{Name: "max-rate", Usage: "`NUMBER` of requests per second that the user may send to each node", DefaultText: "no limit"},
@@ -96,7 +110,7 @@ func rightsFlags() []cli.Flag {
 // account returns the user that the command line describes.
 func account(cmd *console.Invocation, name string) (a access.Account, err error) {
 	a.Name, a.Off = name, cmd.CLI.Bool("off")
-	a.Limits = access.Limits{Conns: cmd.CLI.Int("max-connections"), Memory: cmd.Size("max-memory"), Rate: cmd.CLI.Int("max-rate"), Scripts: cmd.CLI.Int("max-script-ms")}
+	a.Limits = withLimitFlags(cmd, access.Limits{})
 	if cmd.UsageErr != nil {
 		return a, cmd.UsageErr
 	}
@@ -138,6 +152,32 @@ func changeUser(ctx context.Context, cmd *console.Invocation, args []string) err
 			return op.SetUser{}, noUser(a.Name)
 		}
 		return op.SetUser{Account: a}, nil
+	})
+}
+
+// withLimitFlags returns limits with the changes of the command line.
+func withLimitFlags(cmd *console.Invocation, limits access.Limits) access.Limits {
+	for flag, limit := range map[string]*int{"max-connections": &limits.Conns, "max-rate": &limits.Rate, "max-script-ms": &limits.Scripts} {
+		if cmd.CLI.IsSet(flag) {
+			*limit = cmd.CLI.Int(flag)
+		}
+	}
+	if cmd.CLI.IsSet("max-memory") {
+		limits.Memory = cmd.Size("max-memory")
+	}
+	return limits
+}
+
+func limitUser(ctx context.Context, cmd *console.Invocation, args []string) error {
+	if !slices.ContainsFunc(limitFlags(), func(flag cli.Flag) bool { return cmd.CLI.IsSet(flag.Names()[0]) }) {
+		return console.Usagef("name a limit, such as --max-connections")
+	}
+	return cmd.Client.ChangeUser(ctx, args[0], func(user access.Account) (op.SetUser, error) {
+		if user.Name == "" {
+			return op.SetUser{}, noUser(args[0])
+		}
+		user.Limits = withLimitFlags(cmd, user.Limits)
+		return op.SetUser{Account: user}, cmd.UsageErr
 	})
 }
 

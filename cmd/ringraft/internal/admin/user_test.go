@@ -65,7 +65,11 @@ func TestUsersDoWhatTheyMay(t *testing.T) {
 	ops.Run(t, "user", "set", "shop", "--reads", "shop:").Check(t, console.ExitDone, "", "")
 	shop.Run(t, "set", "shop:1", "z").Check(t, console.ExitFailed, "", "may not write")
 	ops.Run(t, "user", "set", "shop", "--reads", "shop:", "--max-connections", "20", "--max-memory", "8MiB", "--max-rate", "500", "--max-script-ms", "100").Check(t, console.ExitDone, "", "")
-	if o := ops.Run(t, "user", "list"); !strings.Contains(o.Out, "20 connections, 8MiB, 500/s, scripts 100 ms/s") {
+	ops.Run(t, "user", "limit", "shop").Check(t, console.ExitUsage, "", "name a limit")
+	ops.Run(t, "user", "limit", "shop", "--max-memory", "much").Check(t, console.ExitUsage, "", "--max-memory")
+	ops.Run(t, "user", "limit", "shop", "--max-connections", "30").Check(t, console.ExitDone, "", "")
+	shop.Run(t, "get", "shop:1").Check(t, console.ExitDone, "y", "")
+	if o := ops.Run(t, "user", "list"); !strings.Contains(o.Out, "30 connections, 8MiB, 500/s, scripts 100 ms/s") {
 		t.Errorf("the users are %s", o.Out)
 	}
 	ops.Run(t, "user", "set", "ops", "--may", "admin", "--max-rate", "5").Check(t, console.ExitUsage, "", "has no limits")
