@@ -29,7 +29,7 @@ func (n *Node) describe(s *op.NodeStatus) {
 		s.Disk = op.Usage{Used: dir.DiskSize() - free, Limit: dir.DiskSize()}
 	}
 	s.Clients = op.Usage{Used: int64(n.places.Taken()), Limit: int64(n.places.Limit())}
-	s.ClientMemory = op.Usage{Used: n.memory.Used(), Limit: n.memory.Limit()}
+	s.ClientMemory = op.Usage{Used: n.memory.Unreserved(), Limit: n.memory.Limit()}
 	s.BadCertificate = slices.ContainsFunc(n.allCerts, (*certs.Directory).EndsSoon)
 	if key := n.requests.Hot(); key != nil {
 		hash, _ := n.shard.SlotHash()

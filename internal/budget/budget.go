@@ -90,6 +90,9 @@ func (b *Budget) Lent() int64 {
 	return 0
 }
 
+// Unreserved returns the bytes that have not waited their turn. Only these can make a node close a working connection.
+func (b *Budget) Unreserved() int64 { return max(b.used.Load()-b.granted.Load(), 0) }
+
 // Loan is the part of the records' share that a request uses or awaits.
 type Loan struct {
 	Bytes int64

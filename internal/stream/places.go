@@ -146,7 +146,7 @@ func (pool Pool) inLog() string {
 }
 
 func (p *Places) reportExtraLocked() {
-	extra := max(0, p.taken[Clients]-p.usual) + max(0, p.taken[SentinelClients]-sentinelShare(p.usual))
+	extra := max(0, p.taken[Clients]+p.taken[SentinelClients]-p.usual)
 	if p.extra != nil && extra != p.reported {
 		p.reported = extra
 		p.extra(extra)
