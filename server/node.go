@@ -293,7 +293,12 @@ func (n *Node) Admin() string { return n.cfg.Admin }
 // MemoryHeld returns how many bytes of memory are reserved for data, and lent to clients. A process that runs nothing
 // but a node can base its [runtime/debug.SetMemoryLimit] on it.
 func (n *Node) MemoryHeld() int64 {
-	return n.shard.MemoryHeld() + n.memory.Lent() + n.extraPlaceMemory()
+	held := n.shard.MemoryHeld()
+	lent := n.memory.Lent()
+	if shares := n.cfg.shares(); shares.Total > 0 { // the rest comes from other shares, and must not raise the limit
+		lent = min(lent, max(shares.Records-held, 0))
+	}
+	return held + lent + n.extraPlaceMemory()
 }
 
 // ReloadCertificates reads the certificates now, and logs the outcome. Open connections stay. A node also finds new files by itself.
