@@ -106,5 +106,5 @@ func (o observer) Topology() resp.Topology {
 }
 
 func (o observer) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
-	return o.node.Master().Statuses(ctx, nodes)
+	return o.node.Master().BriefStatuses(ctx, nodes)
 }

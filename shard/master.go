@@ -35,9 +35,14 @@ func (m *Master) Current() (_ Candidate, term uint64, changed <-chan struct{}) {
 // Leader returns the id of the master, even if its addresses are not known yet. It returns "" while this node reaches none.
 func (m *Master) Leader() string { return m.tracker.Leader() }
 
-// Statuses asks some nodes, all at once, but not for the usage of each rule. It returns nothing before this node has started.
+// Statuses asks some nodes, all at once. It returns nothing before this node has started.
 func (m *Master) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
 	return m.tracker.Statuses(ctx, nodes)
+}
+
+// BriefStatuses is Statuses without the usage of each rule.
+func (m *Master) BriefStatuses(ctx context.Context, nodes []string) []op.NodeStatus {
+	return m.tracker.BriefStatuses(ctx, nodes)
 }
 
 // Candidates returns those that have answered since this node's start, by id.

@@ -85,6 +85,15 @@ func (m *Master) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
 	if g == nil {
 		return nil
 	}
+	return g.Statuses(ctx, nodes)
+}
+
+// BriefStatuses is Statuses without the usage of each rule.
+func (m *Master) BriefStatuses(ctx context.Context, nodes []string) []op.NodeStatus {
+	g := m.meta()
+	if g == nil {
+		return nil
+	}
 	return g.BriefStatuses(ctx, nodes)
 }
 
