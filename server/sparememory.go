@@ -45,7 +45,7 @@ func (s *spareMemory) Room() budget.Room {
 	case s.node.cfg.Witness:
 		return budget.Room{}
 	case s.shares.Total == 0:
-		return budget.Room{Spare: 2 * s.node.shard.Map().MaxMemory()}
+		return budget.Room{Spare: 2 * s.node.shard.Map().MaxMemory(), Assumed: true}
 	}
 	use := s.node.shard.RecordUse()
 	spare := s.shares.Spare(use)

@@ -33,6 +33,8 @@ type Room struct {
 	Evictable int64 // what eviction can add to that
 	Pending   int64 // what unfinished writes may return
 	ForReads  int64 // what the largest request may use on top, if it is a read
+	// Assumed says that the node does not know its memory. Spare is then only for a request beyond half of the budget.
+	Assumed bool
 }
 
 // Budget is a limit in bytes for all accounts together. A nil budget has no limit. Set its fields before the first use.

@@ -100,12 +100,21 @@ func (r *review) unstalled() *ledger {
 	return r.ledger(withoutStalled, func(*holder) bool { return false })
 }
 
+// spareFor returns the spare memory that counts if the largest request has so many bytes.
+func (r *review) spareFor(largest int64) int64 {
+	if !r.room.Assumed {
+		return r.room.Spare
+	}
+	return min(max(largest-(r.budget.Limit()-r.idle)/2, 0), r.room.Spare)
+}
+
 // roomFor returns the memory outside the budget that a waiter can have now, and that it can have at best.
-func (r *review) roomFor(w *waiter) (now, best Room) {
+func (r *review) roomFor(w *waiter, largest int64) (now, best Room) {
 	if w.kind == strangersReservation {
 		return Room{}, Room{}
 	}
 	best = r.room
+	best.Spare = r.spareFor(largest)
 	best.Evictable = max(best.Evictable-w.seat.account.source.Load(), 0)
 	if !w.seat.account.reading.Load() {
 		best.ForReads = 0
@@ -122,9 +131,9 @@ func (r *review) grant(waiters []*waiter) {
 		}
 		h := r.holders[w.seat]
 		n := w.lacks()
-		room, best := r.roomFor(w)
 		hasTurn := len(r.blocked) == 0 || w.continues && h.request == l.largest && h.request > 0
 		wanted := h.bytes - h.unsent + n
+		room, best := r.roomFor(w, max(wanted, l.largest))
 		most := l.limit - r.idle + best.Spare + best.Evictable + best.Pending + best.ForReads
 		switch {
 		case l.admitsAsSmall(h, n), hasTurn && l.admits(h, n, room):
@@ -190,7 +199,7 @@ func (r *review) nextWaiter() *waiter {
 func (r *review) unblock(w *waiter) (loan int64) {
 	h := r.holders[w.seat]
 	n := w.lacks()
-	_, room := r.roomFor(w)
+	_, room := r.roomFor(w, h.bytes-h.unsent+n)
 	fits := func(l *ledger) bool { return l.admits(h, n, room) }
 	r.closeStalled(fits)
 	if l := r.drained(); fits(l) {
@@ -243,11 +252,16 @@ func (r *review) refuseYounger(next *waiter, fits func(*ledger) bool) {
 
 // enforceLimit deals with memory that was taken without a reservation, or that records have taken since.
 func (r *review) enforceLimit() {
-	outside := r.room.Spare + r.room.ForReads
-	r.closeStalled(func(l *ledger) bool { return l.used-l.limit <= min(l.largest, outside+r.room.Evictable) })
+	r.closeStalled(func(l *ledger) bool {
+		return l.used-l.limit <= min(l.largest, r.spareFor(l.largest)+r.room.ForReads+r.room.Evictable)
+	})
 	for {
 		l := r.ledger(afterClosing, func(h *holder) bool { return !h.leaving })
-		if l.excess(0) <= l.limit/4+max(l.largest, outside) {
+		outside := r.spareFor(l.largest) + r.room.ForReads
+		if !r.room.Assumed {
+			outside = max(outside, l.largest) // its own value may have taken the spare memory
+		}
+		if l.used-l.limit <= l.limit/4+outside {
 			return
 		}
 		h := r.heaviest((*holder).unreserved)

@@ -229,3 +229,18 @@ func TestGrowingRequestsAllFinishWithinTheMemory(t *testing.T) {
 		})
 	}
 }
+
+func TestAssumedMemoryIsOnlyForRequestsThatNeedIt(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := withRoom(100*mib, Room{Spare: 1000 * mib, Assumed: true})
+		first := b.Open(nil)
+		ask(first, 40*mib).want(t, "the first request", granted)
+		ask(b.Open(nil), 40*mib).want(t, "the second one", granted)
+		third := ask(b.Open(nil), 40*mib)
+		third.want(t, "the third one", waits)
+		ask(first, 500*mib).want(t, "a long value", granted)
+		first.Close()
+		third.want(t, "after that", granted)
+	})
+}
