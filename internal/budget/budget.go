@@ -81,11 +81,13 @@ func (b *Budget) SetLimits(limit int64, most int) {
 // Limit returns the limit in bytes.
 func (b *Budget) Limit() int64 { return b.limit.Load() }
 
-// Used returns the bytes that count towards the limit.
-func (b *Budget) Used() int64 { return max(b.used.Load()-b.Lent(), 0) }
+// Used returns the bytes that count towards the limit. While all together exceed it, those of the largest request do not.
+func (b *Budget) Used() int64 { return max(b.used.Load()-b.exempt(), 0) }
 
-// Lent returns the bytes that do not: those of the largest request, while all together exceed the limit.
-func (b *Budget) Lent() int64 {
+// Lent returns by how many bytes that request exceeds the limit.
+func (b *Budget) Lent() int64 { return max(min(b.used.Load()-b.Limit(), b.exempt()), 0) }
+
+func (b *Budget) exempt() int64 {
 	if s := b.borrower.Load(); s != nil {
 		return s.granted.Load()
 	}

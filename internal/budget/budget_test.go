@@ -56,7 +56,7 @@ func TestUnreservedMemoryEndsOnlyItsLargestHolder(t *testing.T) {
 		other := ends.open(b, "other")
 		idle := ends.open(b, "idle")
 		idle.Add(Allowance)
-		large.Add(70 * mib)
+		large.Add(61 * mib)
 		other.Add(50 * mib)
 		ends.want(t, "within the margin")
 		if !other.Crowded() || idle.Crowded() {

@@ -23,7 +23,7 @@ func (b *Budget) Litter(n int64) {
 // littered reports whether too much memory waits for the garbage collector. Memory that nobody else
 // needs may wait.
 func (b *Budget) littered() bool {
-	return b.Garbage > 0 && min(b.used.Load(), b.Limit())+b.returned.Load() > b.Limit()+b.Garbage
+	return b.Garbage > 0 && b.used.Load()-b.Lent()+b.returned.Load() > b.Limit()+b.Garbage
 }
 
 // awaitCollection waits for the garbage collector if that is needed, but not for so long that the client would seem to stall.
@@ -71,7 +71,7 @@ func (b *Budget) runCollection(run func()) {
 // swollen reports whether clients hold much, and the process is well over the memory limit of the Go runtime. The runtime gives its limit up
 // when the collector takes half of the CPU time. Then it takes new memory for large objects, and returns none.
 func (b *Budget) swollen() bool {
-	if b.Garbage == 0 || b.Used() < b.limit.Load()/2 {
+	if b.Garbage == 0 || b.Used() < b.Limit()/2 {
 		return false
 	}
 	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}, {Name: "/gc/gomemlimit:bytes"}}

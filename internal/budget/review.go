@@ -261,7 +261,7 @@ func (r *review) enforceLimit() {
 		if !r.room.Assumed {
 			outside = max(outside, l.largest) // its own value may have taken the spare memory
 		}
-		if l.used-l.limit <= l.limit/4+outside {
+		if l.excess(0) <= l.limit/8+outside {
 			return
 		}
 		h := r.heaviest((*holder).unreserved)

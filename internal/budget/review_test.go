@@ -87,7 +87,7 @@ func TestRequestsTakeTurnsAndSmallOnesPass(t *testing.T) {
 		first := b.Open(nil)
 		second := b.Open(nil)
 		ask(first, 60*mib).want(t, "more than the limit", granted)
-		if b.Used() != 0 || b.Lent() != 60*mib || b.Loan().Bytes != 12*mib {
+		if b.Used() != 0 || b.Lent() != 12*mib || b.Loan().Bytes != 12*mib {
 			t.Errorf("%d bytes are used and %d lent, %d of them by the records", b.Used(), b.Lent(), b.Loan().Bytes)
 		}
 		older := ask(second, 85*mib)
