@@ -21,6 +21,8 @@ const (
 	// maxBacklog is how many bytes may wait for a node, and maxDownBacklog for an unreachable one.
 	maxBacklog     = 32 << 20
 	maxDownBacklog = 4 << 20
+	// maxBurst replaces maxBacklog while the node answers, since publishers then wait. It has room for the longest messages.
+	maxBurst = 256 << 20
 	// throttleBacklog is the backlog from which publishers wait even for a slow node, as long as it answers.
 	throttleBacklog = 2 << 20
 	// maxRetryTime is how long a message is sent again.
@@ -130,6 +132,8 @@ func (l *link) enqueue(p *parcel) {
 		case l.retry <- struct{}{}:
 		default:
 		}
+	case l.congestedLocked():
+		room = maxBurst
 	}
 	if l.backlog > room {
 		l.dropQueueLocked()
@@ -226,17 +230,23 @@ func (l *link) await(ctx context.Context, p *parcel) []Answer {
 func (l *link) congested() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.congestedLocked()
+}
+
+func (l *link) congestedLocked() bool {
 	return l.backlog > throttleBacklog && time.Since(l.answered) < peers.MaxWait
 }
 
-// abandon notes that the publisher returns without an answer. It copies the messages, which would keep its read buffers alive.
+// abandon notes that the publisher returns without an answer. It copies short messages, which would keep its read buffers alive.
 func (l *link) abandon(p *parcel) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range p.messages {
 		m := &p.messages[i]
 		m.Channel = bytes.Clone(m.Channel)
-		m.Message = bytes.Clone(m.Message)
+		if len(m.Message) <= budget.Step {
+			m.Message = bytes.Clone(m.Message)
+		}
 	}
 	p.expected = nil
 	if p.essential {

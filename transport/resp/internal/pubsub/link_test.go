@@ -102,3 +102,12 @@ func TestAMissingCallOfAnOlderReleaseDisconnects(t *testing.T) {
 		in.want(t, 2, true)
 	})
 }
+
+func TestALongMessageReachesANodeThatAnswers(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		in := c.node("n2").subscribe(ChannelTopic, "news")
+		c.node("n1").Send(t.Context(), Message{Channel: []byte("news"), Message: make([]byte, maxBacklog)})
+		c.maintain()
+		in.want(t, 1, false)
+	})
+}
