@@ -47,7 +47,7 @@ func buildCommit(hash string) (string, error) {
 // cachedProgram keeps the program of a commit in the user's cache directory. Go's own cache does not serve a clone in another folder.
 func cachedProgram(hash string) (string, error) {
 	cache, err := os.UserCacheDir()
-	flags := os.Getenv("GOFLAGS")
+	flags := strings.Replace(os.Getenv("GOFLAGS"), " '-toolexec=env GOGC=400'", "", 1) // of .ci/run; it changes no output
 	if err != nil || strings.Contains(flags, "-overlay") {
 		return buildCommit(hash)
 	}
