@@ -201,7 +201,7 @@ func TestAStartingNodeRefusesCalls(t *testing.T) {
 	txn := op.Request{Op: op.Txn{Then: []op.Op{op.Delete{Key: []byte("a")}}, ID: make([]byte, op.TxnIDSize)}}
 	for kind := range peercall.Kind(64) {
 		_, err := n.HandleCall(t.Context(), Caller{Node: "n2", Member: true}, txn.AppendTo([]byte{byte(kind)}))
-		if answered := []peercall.Kind{peercall.Greet, peercall.Join, peercall.Status, peercall.Map, peercall.Time}; !slices.Contains(answered, kind) && !notHandled(err) {
+		if answered := []peercall.Kind{peercall.Greet, peercall.Join, peercall.Status, peercall.Map, peercall.Epoch, peercall.Time}; !slices.Contains(answered, kind) && !notHandled(err) {
 			t.Errorf("call %d ends with %v, want a refusal", kind, err)
 		}
 	}
