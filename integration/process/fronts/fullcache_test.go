@@ -13,7 +13,7 @@ import (
 
 func TestAFullNodeTakesAndSendsLongValuesWithinItsMemory(t *testing.T) {
 	t.Parallel()
-	const memory, size = 384 * mib, 90 * mib
+	const memory, size = 384 * mib, 78 * mib
 	n := livecluster.Start(t, 1, "--memory", fmt.Sprint(memory), "--groups", "1", "--maxmemory-policy", "allkeys-lru").Nodes[0]
 	c := redisconn.Dial(t, n.RESP)
 	page := strings.Repeat("p", mib)
@@ -40,19 +40,22 @@ func TestAFullNodeTakesAndSendsLongValuesWithinItsMemory(t *testing.T) {
 	want("+OK", "RENAME", "draft", "model") // the copy must not evict its source
 
 	want("+OK", "CONFIG", "SET", "maxmemory-policy", "noeviction")
+	const bitmapSize = 200 * mib // sparse, so it can be longer than all memory for requests
+	want(":0", "SETBIT", "bitmap", fmt.Sprint(8*bitmapSize-1), "1")
 	if last := fill("new:"); !strings.HasPrefix(last, "-OOM") {
 		t.Fatalf("the node is not full: %q", last)
 	}
 	keys := c.Must(t, "DBSIZE")
 	want("-OOM", "SET", "other", strings.Repeat(page, 60))
 	var readers sync.WaitGroup
-	for range 3 {
+	sizes := map[string]int{"model": size, "bitmap": bitmapSize}
+	for _, key := range []string{"model", "model", "bitmap"} {
 		reader := redisconn.Dial(t, n.RESP)
-		if err := reader.Send("GET", "model"); err != nil {
+		if err := reader.Send("GET", key); err != nil {
 			t.Fatal(err)
 		}
 		readers.Go(func() {
-			if err := skipValue(reader, "", size); err != nil {
+			if err := skipValue(reader, "", sizes[key]); err != nil {
 				t.Error(err)
 			}
 		})
