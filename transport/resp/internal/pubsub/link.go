@@ -132,7 +132,7 @@ func (l *link) enqueue(p *parcel) {
 		case l.retry <- struct{}{}:
 		default:
 		}
-	case l.congestedLocked():
+	case l.congestedLocked(), l.queue[0].size > throttleBacklog: // the answer to a long message takes a while
 		room = maxBurst
 	}
 	if l.backlog > room {
