@@ -39,6 +39,9 @@ func (h *Broker) Handle(from string, message []byte) ([]byte, error) {
 
 func (h *Broker) handleDelivery(from string, message []byte) ([]byte, error) {
 	var d delivery
+	if len(message) > 2*deliveryBytes { // one long message. Without this memory, the decoder would copy it again for each 256 KiB
+		d.Notices = []Message{{Message: make([]byte, 0, len(message))}}
+	}
 	if err := op.DecodeDetail(message, &d); err != nil {
 		return nil, fmt.Errorf("malformed notices: %w", err)
 	}
