@@ -12,8 +12,9 @@ const (
 
 // progressClock is when a connection last made progress.
 type progressClock struct {
-	since time.Time
-	moved int64
+	since        time.Time
+	moved        int64
+	awaitsClient bool // at the last review
 }
 
 // holder is a seat at the time of a review. Its numbers are bytes.
@@ -29,7 +30,8 @@ type holder struct {
 	leaving bool  // it has been closed or refused
 }
 
-// observe asks the connection what it is doing. The time before shortSince does not count, since nobody was watching.
+// observe asks the connection what it is doing. The time before shortSince counts only for a request that was already waiting for its
+// client then. Each new request counts as progress.
 func (s *seat) observe(waits bool, now, shortSince time.Time) *holder {
 	a := s.account
 	activity := Activity{Serving: a.end == nil}
@@ -38,9 +40,12 @@ func (s *seat) observe(waits bool, now, shortSince time.Time) *holder {
 	}
 	moved := a.moved.Load()
 	served := activity.Serving && !activity.Unread && !waits
-	if served || moved-s.clock.moved >= leastProgress || s.clock.since.Before(shortSince) {
+	sameRequest := s.clock.awaitsClient && s.granted.Load() > 0
+	unwatched := s.clock.since.Before(shortSince) && !sameRequest
+	if served || unwatched || moved-s.clock.moved >= leastProgress {
 		s.clock = progressClock{since: now, moved: moved}
 	}
+	s.clock.awaitsClient = !served && !waits
 	h := &holder{seat: s, pinned: a.pinned.Load(), waits: waits, leaving: a.Ended()}
 	a.mu.Lock()
 	h.bytes = s.charged.Load()

@@ -153,6 +153,7 @@ func TestOnlyAStalledClientIsClosedAndOnlyForAWaiter(t *testing.T) {
 		ask(ends.open(b, "modest"), 10*mib)
 		time.Sleep(time.Minute)
 		ends.want(t, "while nobody waits")
+		slow.Progress(leastProgress)
 		next := ask(b.Open(nil), 80*mib)
 		for range 10 {
 			time.Sleep(StallTime / 2)
@@ -164,6 +165,11 @@ func TestOnlyAStalledClientIsClosedAndOnlyForAWaiter(t *testing.T) {
 		slow.Close()
 		served.Close()
 		next.want(t, "after that", granted)
+		time.Sleep(time.Minute)
+		last := b.Open(nil)
+		defer last.Close()
+		ask(last, 95*mib)
+		ends.want(t, "at once in the next shortage", "modest", "slow")
 	})
 }
 
