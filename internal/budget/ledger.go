@@ -8,6 +8,8 @@ const (
 	// A client has stalled if the node waits for it, and it has moved less than leastProgress bytes within StallTime.
 	StallTime     = 2 * time.Second
 	leastProgress = 128 << 10
+	// After pauseTime without progress, no request waits for such a client if closing stalled ones would do.
+	pauseTime = StallTime / 10
 )
 
 // progressClock is when a connection last made progress.
@@ -25,6 +27,7 @@ type holder struct {
 	unsent  int64 // the part of bytes that is free once the client reads
 	pinned  int64 // of shared memory
 	waits   bool  // for a reservation
+	paused  bool  // it has waited for its client for pauseTime
 	stuck   bool  // it has waited for StallTime, for its client or for memory
 	stalled bool  // it has waited that long for its client
 	leaving bool  // it has been closed or refused
@@ -53,7 +56,8 @@ func (s *seat) observe(waits bool, now, shortSince time.Time) *holder {
 	a.mu.Unlock()
 	h.unsent = min(int64(activity.Unsent), h.bytes)
 	h.stuck = now.Sub(s.clock.since) >= StallTime
-	h.stalled = h.stuck && (activity.Unread || !waits)
+	h.paused = now.Sub(s.clock.since) >= pauseTime && (activity.Unread || !waits)
+	h.stalled = h.stuck && h.paused
 	return h
 }
 
@@ -87,6 +91,16 @@ func withoutStalled(h *holder) int64 {
 		return h.bytes
 	}
 	return afterDraining(h)
+}
+
+// exceptPaused forecasts that clients which have paused, but not stalled yet, return nothing.
+func exceptPaused(returned forecast) forecast {
+	return func(h *holder) int64 {
+		if h.paused && !h.stalled {
+			return afterClosing(h)
+		}
+		return returned(h)
+	}
 }
 
 // ledger adds up the memory of a budget, in bytes.

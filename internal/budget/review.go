@@ -92,13 +92,11 @@ func (r *review) ledger(returned forecast, keepsShared func(*holder) bool) *ledg
 
 func (r *review) present() *ledger { return r.ledger(atPresent, func(*holder) bool { return true }) }
 
-func (r *review) drained() *ledger {
-	return r.ledger(afterDraining, func(h *holder) bool { return h.stalled && !h.leaving })
-}
+func (r *review) drained() *ledger   { return r.ledger(afterDraining, stalledAndOpen) }
+func (r *review) unstalled() *ledger { return r.ledger(withoutStalled, nobody) }
 
-func (r *review) unstalled() *ledger {
-	return r.ledger(withoutStalled, func(*holder) bool { return false })
-}
+func stalledAndOpen(h *holder) bool { return h.stalled && !h.leaving }
+func nobody(*holder) bool           { return false }
 
 // spareFor returns the spare memory that counts if the largest request has so many bytes.
 func (r *review) spareFor(largest int64) int64 {
@@ -216,9 +214,13 @@ func (r *review) closeStalled(fits func(*ledger) bool) {
 	if !fits(r.unstalled()) {
 		return
 	}
-	for !fits(r.drained()) {
+	expected := forecast(afterDraining)
+	if fits(r.ledger(exceptPaused(withoutStalled), nobody)) {
+		expected = exceptPaused(afterDraining)
+	}
+	for !fits(r.ledger(expected, stalledAndOpen)) {
 		h := r.heaviest(func(h *holder) int64 {
-			if !h.stalled || h.leaving {
+			if !stalledAndOpen(h) {
 				return 0
 			}
 			return h.bytes + h.pinned

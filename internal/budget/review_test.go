@@ -173,6 +173,28 @@ func TestOnlyAStalledClientIsClosedAndOnlyForAWaiter(t *testing.T) {
 	})
 }
 
+func TestAWaiterDoesNotWaitForOneMoreClientToStall(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := New(100 * mib)
+		ends := ends{why: map[string]string{}}
+		first := ends.open(b, "first")
+		ask(first, 41*mib)
+		second := ends.open(b, "second")
+		ask(second, 40*mib)
+		ask(ends.open(b, "third"), 40*mib)
+		time.Sleep(2 * StallTime)
+		ends.want(t, "for the third", "first")
+		first.Close()
+		time.Sleep(reviewPeriod)
+		fourth := ask(b.Open(nil), 40*mib)
+		time.Sleep(2 * pauseTime)
+		ends.want(t, "for the fourth", "first", "second")
+		second.Close()
+		fourth.want(t, "after that", granted)
+	})
+}
+
 func TestTheYoungestWaiterYieldsToARequestThatNeedsNearlyEverything(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
