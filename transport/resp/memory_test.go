@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -155,7 +156,8 @@ func TestAStringBeyondTheMemoryIsReadThroughAFile(t *testing.T) {
 	c.want("SET k ab", "+OK")
 	c.want(fmt.Sprint("SETRANGE k ", size-1, " z"), fmt.Sprint(":", size))
 	value := "ab" + string(make([]byte, size-3)) + "z"
-	for line, want := range map[string]string{"GET k": value, "GETRANGE k 1 -1": value[1:], "MGET x k x": "[nil " + value + " nil]"} {
+	dump := string(rdb.Redis.Payload(&rdb.Part{Type: rdb.String, Value: []byte(value)}))
+	for line, want := range map[string]string{"GET k": value, "GETRANGE k 1 -1": value[1:], "MGET x k x": "[nil " + value + " nil]", "DUMP k": dump} {
 		if got := c.do(line); got != want {
 			t.Errorf("%s: %d bytes: %.200q", line, len(got), got)
 		}

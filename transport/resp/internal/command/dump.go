@@ -32,6 +32,12 @@ func dumpCommands() []Spec {
 }
 
 func runDump(t *Tx, q Request, r *wire.Reply) error {
+	text, isLong := t.LongString(q.Args[0])
+	if isLong {
+		payload := rdb.NewStringPayload(text.Len(), text.Read)
+		r.BulkOf(payload.Len(), payload.Read)
+		return nil
+	}
 	rec, found := t.Lookup(q.Args[0])
 	wallNow := func() int64 { return q.Now + q.WallOffset }
 	source := transfer.Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
