@@ -58,6 +58,8 @@ type NodeStatus struct {
 	ProcessMemory int64 `codec:"process_memory,omitempty"`
 	// Witness says that it runs with --witness, and holds no records in memory.
 	Witness bool `codec:"witness,omitempty"`
+	// MissingPorts says by how many ports its range for Redis Cluster clients is too small.
+	MissingPorts int `codec:"missing_ports,omitempty"`
 }
 
 // ClockStatus compares the clocks, in ms. Differences under 2 s count as 0. See docs/decisions/0108-cluster-time.md.

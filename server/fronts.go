@@ -46,7 +46,8 @@ func (n *Node) openFronts() error {
 			return resp.NewServer(resp.ServerConfig{
 				Listener: l, Cluster: n.caller, Node: node, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Version: Version(), Read: n.cfg.RedisRead,
 				Settings: settings, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
-				Observer: n.observer(), Stopper: stopper{n}, ClusterListener: n.listeners["RedisCluster"], RedisServer: n.plannedFront(),
+				Observer: n.observer(), Stopper: stopper{n}, RedisServer: n.plannedFront(),
+				ClusterListener: n.listeners["RedisCluster"], MoreClusterListeners: n.moreClusterListeners(),
 			})
 		}},
 		{"Sentinel", func(l net.Listener) (front, error) { return n.openSentinel(l), nil }},
@@ -75,7 +76,7 @@ func (n *Node) openFronts() error {
 		}
 		delete(n.listeners, f.field) // the front closes it
 		if hasClusterPort {
-			delete(n.listeners, "RedisCluster")
+			n.releaseClusterListeners()
 		}
 		if c, serves := opened.(counted); serves {
 			n.counted[strings.ToLower(f.field)] = c

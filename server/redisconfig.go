@@ -54,6 +54,9 @@ func (c *Config) checkRedis() error {
 	case c.UnixSocketPerm&^fs.ModePerm != 0:
 		return invalid("UnixSocketPerm", fmt.Sprintf("%o", c.UnixSocketPerm), "it must lie between 0 and 777")
 	}
+	if err := c.splitClusterRange(); err != nil {
+		return err
+	}
 	return cmp.Or(
 		c.checkPolicy(), c.checkDatabases(), c.checkRedisTLS(), c.checkRedisPorts(),
 		checkAdvertised("AdvertiseSentinel", c.AdvertiseSentinel), checkAdvertised("AdvertiseRedisCluster", c.AdvertiseRedisCluster),

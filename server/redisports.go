@@ -34,6 +34,9 @@ func (c *Config) redisPorts() (ports []redisPort) {
 	if c.RedisCluster != "" {
 		ports = append(ports, redisPort{front: "RedisCluster", field: "RedisCluster", address: &c.RedisCluster, tls: secured})
 	}
+	for i := range c.moreClusterPorts {
+		ports = append(ports, redisPort{front: moreClusterFront(i), field: "RedisCluster", address: &c.moreClusterPorts[i], tls: secured})
+	}
 	if c.Sentinel != "" {
 		ports = append(ports, redisPort{front: "Sentinel", field: "Sentinel", address: &c.Sentinel, tls: secured})
 	}

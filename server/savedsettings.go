@@ -7,6 +7,7 @@ import (
 	"maps"
 	"sync"
 
+	"github.com/ringraft/ringraft/internal/redis/portrange"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
@@ -26,6 +27,8 @@ type settingsDocument struct {
 	Directives map[string]int64 `json:"directives,omitzero"`
 	// Archive has the flags of the last start. Its location changes only when the cluster has taken that. It is nil up to release 1.2.
 	Archive *archiveFlags `json:"archive,omitempty"`
+	// ClusterPorts is nil unless the node has had a range of ports for Redis Cluster clients.
+	ClusterPorts portrange.Table `json:"cluster_ports,omitempty"`
 }
 
 // loadSettings treats a damaged file as a missing one, which changes no setting of the cluster.
@@ -56,6 +59,16 @@ func (s *savedSettings) lastArchiveFlags() *archiveFlags {
 
 func (s *savedSettings) saveFlags(flags clusterFlags) error {
 	return s.update(func(d *settingsDocument) { d.Flags = &flags })
+}
+
+func (s *savedSettings) clusterPorts() portrange.Table {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.document.ClusterPorts
+}
+
+func (s *savedSettings) saveClusterPorts(table portrange.Table) error {
+	return s.update(func(d *settingsDocument) { d.ClusterPorts = table })
 }
 
 // noteDirectives forgets what CONFIG SET has given the settings whose directives were edited since the last start.

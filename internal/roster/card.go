@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/redis/portrange"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -29,6 +30,13 @@ type Member struct {
 	RedisCluster string `codec:"redis_cluster,omitempty"` // the same, of its cluster port
 	Ready        bool   `codec:"ready,omitempty"`         // it is neither starting nor stopping
 	Down         bool   `codec:"-"`                       // this node does not reach it
+
+	Ports portrange.Table `codec:"ports,omitempty"` // of the range that begins at RedisCluster
+}
+
+func (m Member) equal(other Member) bool {
+	sameAddresses := m.Redis == other.Redis && m.RedisCluster == other.RedisCluster && slices.Equal(m.Ports, other.Ports)
+	return sameAddresses && m.Ready == other.Ready && m.Down == other.Down
 }
 
 // Claim says that a node leads a group.

@@ -37,10 +37,11 @@ type Config struct {
 
 // Roster serves one node. Any goroutine may use it.
 type Roster struct {
-	cfg  Config
-	ctx  context.Context
-	news tasks.Signal
-	view atomic.Pointer[View]
+	cfg   Config
+	ctx   context.Context
+	news  tasks.Signal
+	view  atomic.Pointer[View]
+	begun atomic.Pointer[time.Time] // nil before Run
 
 	mu        sync.Mutex
 	own       Card    // without figures
@@ -81,12 +82,13 @@ func (r *Roster) Run() {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	begun := time.Now()
+	r.begun.Store(&begun)
 	for {
 		for node, card := range r.round() {
 			calls.Go(func() { r.exchange(node, card) })
 		}
 		pause := r.cfg.UntilRound()
-		if time.Since(begun) < startTime && len(r.View().Members) <= len(r.cfg.Others()) {
+		if time.Since(begun) < startTime && r.lacksCards(r.View()) {
 			pause = startPause
 		}
 		select {
@@ -94,6 +96,24 @@ func (r *Roster) Run() {
 			return
 		case <-r.news:
 		case <-time.After(pause):
+		}
+	}
+}
+
+func (r *Roster) lacksCards(v *View) bool { return len(v.Members) <= len(r.cfg.Others()) }
+
+// AwaitFirstCards waits until a node that has just started has heard from all others, but at most for half of startTime.
+func (r *Roster) AwaitFirstCards(ctx context.Context) {
+	begun := r.begun.Load()
+	if begun == nil || time.Since(*begun) >= startTime/2 {
+		return
+	}
+	ctx, cancel := context.WithDeadline(ctx, begun.Add(startTime/2))
+	defer cancel()
+	for v := r.View(); r.lacksCards(v) && ctx.Err() == nil; v = r.View() {
+		select {
+		case <-v.Changed:
+		case <-ctx.Done():
 		}
 	}
 }
@@ -146,7 +166,7 @@ func (r *Roster) Refresh() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	member, witnessed := r.cfg.Describe()
-	changed := r.View().Members == nil || member != r.own.Member || !slices.Equal(witnessed, r.witnessed)
+	changed := r.View().Members == nil || !member.equal(r.own.Member) || !slices.Equal(witnessed, r.witnessed)
 	r.own.Member = member
 	r.witnessed = witnessed
 	r.own.Leads = slices.DeleteFunc(slices.Clone(r.witnessed), func(c Claim) bool { return c.Node != r.cfg.Self })
@@ -227,7 +247,7 @@ func (r *Roster) receiveLocked(p *peer, card Card) {
 	}
 	p.card = &card
 	r.interest.wake()
-	if last == nil || card.Member != last.Member || !slices.Equal(card.Leads, last.Leads) {
+	if last == nil || !card.Member.equal(last.Member) || !slices.Equal(card.Leads, last.Leads) {
 		r.publishLocked()
 	}
 }
@@ -242,7 +262,7 @@ func (p *peer) hasRole(card Card) bool {
 	if p.sent == nil || p.doubtful || !p.isUp() {
 		return false
 	}
-	return card.Member == p.sent.Member && slices.Equal(card.Leads, p.sent.Leads) && card.Listens == p.sent.Listens
+	return card.Member.equal(p.sent.Member) && slices.Equal(card.Leads, p.sent.Leads) && card.Listens == p.sent.Listens
 }
 
 func (p *peer) isUp() bool { return p.card != nil && !p.card.Member.Down }

@@ -63,9 +63,23 @@ func (r *Roster) publishLocked() {
 		}
 	}
 	next.addClaims(r.witnessed)
-	if maps.Equal(next.Members, old.Members) && maps.Equal(next.Leaders, old.Leaders) {
+	if maps.EqualFunc(next.Members, old.Members, Member.equal) && maps.Equal(next.Leaders, old.Leaders) {
 		return
 	}
+	r.replaceViewLocked(next)
+}
+
+// NoteMap says that the cluster map has changed. That ends the present view too, so View.Changed covers all that routing depends on.
+func (r *Roster) NoteMap() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := *r.View()
+	r.replaceViewLocked(&next)
+	r.Notify()
+}
+
+func (r *Roster) replaceViewLocked(next *View) {
+	old := r.View()
 	defer close(r.changed)
 	r.changed = make(chan struct{})
 	next.Changed = r.changed

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
@@ -13,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/keyevents"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
+	"github.com/ringraft/ringraft/transport/resp/internal/topology"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -56,7 +58,7 @@ func (s *Server) publishAll(ctx context.Context, messages []exec.Message) {
 			s.monitors.show(s.cfg.Cluster.Now, m.Message)
 		}
 		if m.Miss {
-			s.hub.Deliver([]pubsub.Message{{Channel: m.Channel, Message: m.Message, Audience: pubsub.ClusterClients}})
+			s.hub.Deliver([]pubsub.Message{{Channel: m.Channel, Message: m.Message, Audience: s.clusterAudience(m.Slot)}})
 		}
 	}
 	s.hub.Send(ctx, channelMessages(messages)...)
@@ -105,6 +107,8 @@ func subscribe(kind pubsub.TopicKind) handler {
 			c.releaseReplies()
 			return command.ErrLongChannel
 		}
+		c.claimSubscriptions()
+		defer c.releaseSubscriptions()
 		defer c.showSubscriptions()
 		for _, name := range q.Args {
 			if c.session.Account.Ended() {
@@ -130,12 +134,17 @@ func (c *conn) subscribe(kind pubsub.TopicKind, name []byte) {
 			c.port.keyEvents.Subscribe()
 		}
 	}
+	if kind == pubsub.ShardTopic {
+		s.noteShardChannel(name)
+	}
 	c.server.hub.Prepare(c, kind, name)
 }
 
 // unsubscribe ends all subscriptions of the kind if there are no names.
 func unsubscribe(kind pubsub.TopicKind) handler {
 	return func(c *conn, q command.Request, _ *wire.Reply) error {
+		c.claimSubscriptions()
+		defer c.releaseSubscriptions()
 		defer c.showSubscriptions()
 		names := q.Args
 		if len(names) == 0 {
@@ -172,6 +181,8 @@ func (c *conn) unsubscribe(kind pubsub.TopicKind, name string) {
 func (c *conn) unsubscribeAll() {
 	c.releaseReplies()
 	c.server.monitors.remove(c)
+	c.claimSubscriptions()
+	defer c.releaseSubscriptions()
 	if c.subscriptions.none() {
 		return
 	}
@@ -212,8 +223,13 @@ func (c *conn) showSubscriptions() {
 }
 
 // tellNodes passes notices to all nodes. The answers of those that cannot be reached are missing. Cluster clients ask each
-// node themselves.
+// port themselves.
 func (c *conn) tellNodes(list ...pubsub.Message) []pubsub.Answer {
+	if c.session.ClusterPort && len(c.server.cluster) > 1 {
+		for i := range list {
+			list[i].Audience = c.Audience()
+		}
+	}
 	if c.session.ClusterPort {
 		return c.server.hub.Deliver(list)
 	}
@@ -270,9 +286,13 @@ func subscriberCounts(shard bool) handler {
 
 // subscriptions are the topics of a connection.
 type subscriptions struct {
-	names  [pubsub.TopicKinds]map[string]struct{} // used only by the reader
-	bytes  int                                    // of memory, for names and what the hub has
-	memory budget.Part
+	mu     sync.Mutex
+	claims int // while there are any, the reading goroutine owns the other fields. Otherwise mu guards them
+
+	checked *topology.View // has all shard channels at this port, or is nil
+	names   [pubsub.TopicKinds]map[string]struct{}
+	bytes   int // of memory, for names and what the hub has
+	memory  budget.Part
 }
 
 // count returns the number that a confirmation has: shard channels count for themselves.

@@ -33,6 +33,9 @@ func joinsHeldReplies(cmd *command.Spec) bool {
 }
 
 func (c *conn) holdReply(size int, send func()) {
+	if !c.held.any() {
+		c.claimSubscriptions()
+	}
 	c.held.sends = append(c.held.sends, send)
 	c.held.bytes += heldReplyCost + size
 	c.session.Account.Add(int64(heldReplyCost + size))
@@ -46,6 +49,7 @@ func (c *conn) releaseReplies() {
 	if !c.held.any() {
 		return
 	}
+	defer c.releaseSubscriptions()
 	held := c.held
 	c.held = heldReplies{}
 	c.server.hub.Announce(c.ctx)

@@ -114,12 +114,17 @@ func hello(c *conn, q command.Request, r *wire.Reply) error {
 	}
 	c.setProto(int(version))
 	r.Proto = c.session.Proto()
-	r.Dict(7)
+	var zone []string
+	if name := c.server.admin.Zone(); name != "" {
+		zone = []string{"availability_zone", name}
+	}
+	r.Dict(7 + len(zone)/2)
 	r.Texts("server", "redis", "version", script.RedisVersion)
 	r.Field("proto", int64(c.session.Proto()))
 	r.Field("id", c.session.ID)
 	r.Texts("mode", c.admin.Mode().Name, "role", c.server.roles.roleFor(c.session).InHello(), "modules")
 	r.Array(0)
+	r.Texts(zone...)
 	return nil
 }
 

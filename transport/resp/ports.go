@@ -19,7 +19,7 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// A server has up to two ports. At the plain one, the node stands for the whole cluster. At the cluster port, it is one master or replica
+// A server has two kinds of ports. At the plain one, the node stands for the whole cluster. At each cluster port, it is one master or replica
 // of a Redis Cluster. They share everything else. See docs/decisions/0107-cluster-port.md.
 
 // redirectTime is how long a stopping node still answers MOVED. Some clients reload their table only after that, not after a lost connection.
@@ -35,6 +35,9 @@ type port struct {
 	building sync.Mutex // held while the next view is made
 	latest   atomic.Pointer[topology.View]
 }
+
+// ports is some ports of a server.
+type ports []*port
 
 func newPort(s *Server, listener net.Listener, defaults session.Defaults) *port {
 	p := &port{server: s, defaults: defaults}
@@ -57,21 +60,29 @@ func (s *Server) connectPorts(defaults session.Defaults) {
 	s.plain.keyEvents = keyevents.ForPlainPort(s.ctx, events)
 	defaults.ClusterPort = true
 	defaults.OrderByKey = true
-	s.cluster = newPort(s, s.cfg.ClusterListener, defaults)
-	s.cluster.keyEvents = keyevents.ForClusterPort(s.ctx, events, keyevents.Member{
-		ID:       s.cfg.Node.ID(),
-		View:     s.cluster.view,
-		Proposed: func(group, index uint64) bool { return s.member.Proposed(group, index) }, // member may be nil if the port is closed
-	})
+	for index, listener := range s.cfg.clusterListeners() {
+		defaults.PortIndex = index
+		p := newPort(s, listener, defaults)
+		p.keyEvents = keyevents.ForClusterPort(s.ctx, events, keyevents.Member{Port: p.name(), View: p.view, Proposed: s.member.Proposed})
+		s.cluster = append(s.cluster, p)
+	}
 }
 
-func (s *Server) openPorts() (open []*port) {
-	for _, p := range []*port{s.plain, s.cluster} {
-		if p.accept.Listener != nil {
-			open = append(open, p)
-		}
+func (cfg *ServerConfig) clusterListeners() []net.Listener {
+	switch {
+	case cfg.ClusterListener == nil:
+		return nil
+	case cfg.MoreClusterListeners == nil:
+		return []net.Listener{cfg.ClusterListener}
 	}
-	return open
+	return append([]net.Listener{cfg.ClusterListener}, *cfg.MoreClusterListeners...)
+}
+
+func (s *Server) openPorts() ports {
+	if s.plain.accept.Listener == nil {
+		return s.cluster
+	}
+	return append(ports{s.plain}, s.cluster...)
 }
 
 // endPorts calls end for all open ports at the same time.
@@ -88,21 +99,36 @@ func (s *Server) endPorts(end func(*stream.Acceptor) error) error {
 
 // awaitRedirects lets the clients of the cluster port learn that other nodes have taken over.
 func (s *Server) awaitRedirects(ctx context.Context) {
-	if len(s.cluster.accept.Open()) > 0 && len(s.peers.Others()) > 0 {
+	if len(s.cluster.conns()) > 0 && len(s.peers.Others()) > 0 {
 		tasks.Pause(ctx, redirectTime)
 	}
 }
 
-func (p *port) conns() (list []*conn) {
-	for _, c := range p.accept.Open() {
-		list = append(list, c.(*conn))
+func (all ports) conns() (list []*conn) {
+	for _, p := range all {
+		for _, c := range p.accept.Open() {
+			list = append(list, c.(*conn))
+		}
 	}
 	return list
 }
 
+func (p *port) name() topology.Port {
+	return topology.Port{Node: p.server.cfg.Node.ID(), Cluster: p.defaults.ClusterPort, Index: p.defaults.PortIndex}
+}
+
+// clusterAudience returns the subscribers at the cluster port of a slot's replica.
+func (s *Server) clusterAudience(slot uint16) pubsub.Audience {
+	if len(s.cluster) < 2 {
+		return pubsub.ClusterClients(0)
+	}
+	table := s.roster.View().Members[s.cfg.Node.ID()].Ports
+	return pubsub.ClusterClients(table.IndexOf(s.cfg.Cluster.Map().GroupOf(slot)))
+}
+
 func (p *port) audience() pubsub.Audience {
 	if p.defaults.ClusterPort {
-		return pubsub.ClusterClients
+		return pubsub.ClusterClients(p.defaults.PortIndex)
 	}
 	return pubsub.PlainClients
 }
@@ -125,13 +151,13 @@ func (p *port) isNewest(v *topology.View) bool {
 }
 
 func (p *port) newView(known *roster.View) *topology.View {
-	return topology.NewView(p.server.cfg.Cluster.Map(), known, p.server.cfg.Node.ID(), p.defaults.ClusterPort)
+	return topology.NewView(p.server.cfg.Cluster.Map(), known, p.name())
 }
 
 // viewFor returns the complete view of a client's port.
 func (s *Server) viewFor(client *session.Session) (*topology.View, error) {
 	if client.ClusterPort {
-		return s.cluster.completeView()
+		return s.cluster[client.PortIndex].completeView()
 	}
 	return s.plain.completeView()
 }
@@ -145,6 +171,9 @@ func (p *port) completeView() (v *topology.View, err error) {
 	if s.roster == nil {
 		v = p.newView(s.survey.Roster(s.ctx, topology.GroupsWithSlots(s.cfg.Cluster.Map())))
 	} else {
+		if p.defaults.ClusterPort {
+			s.roster.AwaitFirstCards(s.serving) // until then, this node would name itself as the master of all its groups
+		}
 		s.roster.Refresh()
 		v = p.view()
 	}
@@ -158,9 +187,9 @@ func (p *port) completeView() (v *topology.View, err error) {
 // connect again.
 func (s *Server) Disconnect() { s.failover.Disconnect() }
 
-// failoverClients returns the connections of a port, as package failover sees them.
-func (p *port) failoverClients() (clients []*failover.Client) {
-	for _, c := range p.conns() {
+// failoverClients returns the connections as package failover sees them.
+func (all ports) failoverClients() (clients []*failover.Client) {
+	for _, c := range all.conns() {
 		clients = append(clients, c.failover)
 	}
 	return clients

@@ -56,6 +56,9 @@ func (r *router) route(q command.Request, more bool) error {
 	if err != nil || slot == noSlot || slot == r.watched || slot == r.queued {
 		return err
 	}
+	if q.Name == "ssubscribe" && !(pipelined && r.failsOnRedirectedPipelines()) {
+		return view.RedirectSubscriber(slot)
+	}
 	if view.Serves(slot/topology.PerSlot, false) || pipelined && r.failsOnRedirectedPipelines() {
 		r.noteAccepted(q, slot)
 		return nil

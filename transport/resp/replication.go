@@ -74,13 +74,13 @@ type roles struct {
 	monitor     *replication.Monitor
 	progress    progress
 	plainRole   func(*session.Session) replication.Role // remembers its answer, so that a promotion can disconnect the client
-	clusterView func() *topology.View                   // only for clients of the cluster port
+	clusterView func(*session.Session) *topology.View   // only for clients of the cluster port
 }
 
 // roleFor returns the node's role, for a reply to a client.
 func (r *roles) roleFor(client *session.Session) replication.Role {
 	if client.ClusterPort {
-		role, _ := r.clusterRole()
+		role, _ := r.clusterRole(client)
 		return role
 	}
 	return r.plainRole(client)
@@ -93,15 +93,15 @@ func (r *roles) copies(client *session.Session) replication.Copies {
 		Stored:    r.progress.Stored,
 	}
 	if client.ClusterPort {
-		v := r.clusterView()
+		v := r.clusterView(client)
 		copies.Counts = func(group uint64) bool { return v.IsMasterOf(group) || client.Options.Seen.Newest(group) > 0 }
 	}
 	return copies
 }
 
 // clusterRole returns the node's role at the cluster port, and the groups of its master. A starting node is a master without slots.
-func (r *roles) clusterRole() (role replication.Role, groups []uint64) {
-	v := r.clusterView()
+func (r *roles) clusterRole(client *session.Session) (role replication.Role, groups []uint64) {
+	v := r.clusterView(client)
 	if !v.Complete() {
 		return replication.MasterOf(r.node.ID(), nil), nil
 	}
@@ -110,7 +110,7 @@ func (r *roles) clusterRole() (role replication.Role, groups []uint64) {
 
 func (r *roles) status(ctx context.Context, client *session.Session) replication.Status {
 	if client.ClusterPort {
-		role, groups := r.clusterRole()
+		role, groups := r.clusterRole(client)
 		offsets, lags := r.progress.OffsetsIn(ctx, groups, role.Nodes())
 		return role.Status(len(role.Nodes()), offsets, lags)
 	}

@@ -63,7 +63,10 @@ func clientTracking(c *conn, q command.Request, r *wire.Reply) error {
 
 func (c *conn) parseTracking(args [][]byte) (o tracking.Options, err error) {
 	if c.session.ClusterPort {
-		o.Serves = func(group uint64) bool { return c.port.view().IsMasterOf(group) }
+		o.Serves = func(group uint64) bool {
+			view := c.port.view()
+			return view.IsMasterOf(group) || view.Mirrors(group)
+		}
 	}
 	to := receiver{of: c}
 	for ; len(args) > 0; args = args[1:] {

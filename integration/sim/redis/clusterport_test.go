@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -31,12 +32,38 @@ func withRedisPorts(hash op.Hash) func(*shard.Config) {
 	}
 }
 
-func (f *simFronts) dialClusterPort(id string) *redisconn.Conn {
-	front, _ := f.byNode.Load(id)
-	return front.(*simcluster.Front).ClusterPort.Dial()
+// portName is the node's id for its first cluster port, and else an address.
+func portName(node string, number int) string {
+	return strings.TrimSuffix(fmt.Sprint(node, ":", number), ":7000")
 }
 
-// portCluster has one connection to the cluster port of each node.
+func splitPortName(name string) (node string, number int) {
+	node, digits, _ := strings.Cut(name, ":")
+	number, _ = strconv.Atoi(digits)
+	return node, max(number, 7000)
+}
+
+func nodeOf(port string) string {
+	node, _ := splitPortName(port)
+	return node
+}
+
+// listedPort returns the name of a node in CLUSTER SLOTS.
+func listedPort(node redis.Reply) string {
+	return portName(node.Items[0].Content(), node.Items[1].Number())
+}
+
+func (f *simFronts) clusterPorts(node string) []*simcluster.Front {
+	front, _ := f.byNode.Load(node)
+	return front.(*simcluster.Front).ClusterPorts
+}
+
+func (f *simFronts) dialClusterPort(name string) *redisconn.Conn {
+	node, number := splitPortName(name)
+	return f.clusterPorts(node)[number-7000].Dial()
+}
+
+// portCluster has one connection to each cluster port.
 type portCluster struct {
 	*farCluster
 	conns map[string]*redisconn.Conn
@@ -55,10 +82,16 @@ func onClusterPorts(t *testing.T, nodes, groups int, tune func(*shard.Config), s
 		c.fronts.serve()
 		time.Sleep(8 * time.Second) // leaders move to their preferred replicas
 		for id := range c.Nodes {
-			c.conns[id] = c.fronts.dialClusterPort(id)
+			c.connect(id)
 		}
 		scenario(t, c)
 	})
+}
+
+func (c *portCluster) connect(node string) {
+	for i, port := range c.fronts.clusterPorts(node) {
+		c.conns[portName(node, 7000+i)] = port.Dial()
+	}
 }
 
 // want sends a pipeline to a node, and checks how its replies begin.
@@ -101,7 +134,7 @@ func parseSlots(reply redis.Reply) (masters []string, err error) {
 			return nil, fmt.Errorf("slot %d follows %d slots", first, len(masters))
 		}
 		for len(masters) <= share.Items[1].Number() {
-			masters = append(masters, share.Items[2].Items[0].Content())
+			masters = append(masters, listedPort(share.Items[2]))
 		}
 	}
 	if len(masters) != keyslot.Count {
@@ -134,8 +167,9 @@ func (c *portCluster) moveLeader(group uint64) string {
 	return next
 }
 
-func movedTo(key, node string) string {
-	return fmt.Sprintf("-MOVED %d %s:7000", keyslot.Of([]byte(key)), node)
+func movedTo(key, port string) string {
+	node, number := splitPortName(port)
+	return fmt.Sprintf("-MOVED %d %s:%d", keyslot.Of([]byte(key)), node, number)
 }
 
 func (c *portCluster) checkRoutes() {
@@ -143,7 +177,7 @@ func (c *portCluster) checkRoutes() {
 	m := c.ClusterMap()
 	leaders := map[uint64]string{}
 	for _, g := range m.Groups {
-		leaders[g.ID] = c.Leader(g.ID)
+		leaders[g.ID] = c.portOf(c.Leader(g.ID), g.ID)
 	}
 	for node := range c.conns {
 		for slot, master := range c.table(node) {
@@ -179,19 +213,20 @@ func (c *portCluster) checkRoles() (replicas int) {
 		for line := range strings.Lines(nodes.Content()) {
 			fields := strings.Fields(line)
 			isMaster := strings.Contains(fields[2], "master")
-			note(strings.TrimSuffix(fields[1], ":7000@7000"), isMaster, "NODES")
+			address, _, _ := strings.Cut(fields[1], "@")
+			note(portName(splitPortName(address)), isMaster, "NODES")
 			if isMaster && strings.Contains(fields[2], "myself") {
 				replicas += len(c.one(node, "CLUSTER REPLICAS "+fields[0]).Items)
 			}
 		}
 		for _, share := range c.one(node, "CLUSTER SLOTS").Items {
 			for i, listed := range share.Items[2:] {
-				note(listed.Items[0].Content(), i == 0, "SLOTS")
+				note(listedPort(listed), i == 0, "SLOTS")
 			}
 		}
 		for _, shard := range c.one(node, "CLUSTER SHARDS").Items {
 			for _, listed := range shard.Items[3].Items {
-				note(listed.Items[3].Content(), listed.Items[7].Content() == "master", "SHARDS")
+				note(portName(listed.Items[3].Content(), listed.Items[11].Number()), listed.Items[7].Content() == "master", "SHARDS")
 			}
 		}
 	}
@@ -296,8 +331,11 @@ func TestSimClusterPortRedirectsAReadBehindARedirectedWrite(t *testing.T) {
 func TestSimClusterPortGivesEachKeyOnce(t *testing.T) {
 	t.Parallel()
 	for name, tune := range map[string]func(*shard.Config){
-		"redis":  withRedisPorts(op.RedisHash),
-		"xxhash": withRedisPorts(op.XXHash),
+		"redis":               withRedisPorts(op.RedisHash),
+		"xxhash":              withRedisPorts(op.XXHash),
+		"a range":             withRange(op.RedisHash, 4),
+		"a range with xxhash": withRange(op.XXHash, 4),
+		"a small range":       withRange(op.RedisHash, 2),
 		"a leader without the port": func(cfg *shard.Config) {
 			withRedisPorts(op.RedisHash)(cfg)
 			if cfg.ID == "n2" {
@@ -383,7 +421,7 @@ func (c *portCluster) listenAtMasters(channel string) (heard func() []string) {
 	for _, master := range c.masters() {
 		conn := c.fronts.dialClusterPort(master)
 		c.pipeline(conn, "CONFIG SET notify-keyspace-events EA ; SUBSCRIBE "+channel)
-		c.pipeline(c.fronts.dial(master), "SUBSCRIBE __keyevent@0__:other") // so the plain port has events too
+		c.pipeline(c.fronts.dial(nodeOf(master)), "SUBSCRIBE __keyevent@0__:other") // so the plain port has events too
 		go func() {
 			for {
 				_ = conn.Socket.SetDeadline(time.Time{}) // it fails if the pipe is closed
@@ -460,7 +498,7 @@ func TestSimClusterPortTakesWhatClientsSendToEachMaster(t *testing.T) {
 	library := func(result int) string {
 		return fmt.Sprintf("#!lua name=shop\nredis.register_function('f', function() return %d end)", result)
 	}
-	onClusterPorts(t, 5, 5, withRedisPorts(op.RedisHash), func(t *testing.T, c *portCluster) {
+	onClusterPorts(t, 5, 6, withRange(op.RedisHash, 5), func(t *testing.T, c *portCluster) {
 		for _, step := range [][]string{
 			{redisconn.Bulk("shop"), "FUNCTION", "LOAD", library(1)},
 			{":1", "FCALL", "f", "0"},

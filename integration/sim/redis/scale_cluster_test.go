@@ -8,7 +8,11 @@ import (
 )
 
 func dialMaster(c *scaleCluster) *redisconn.Conn {
-	return c.fronts.dialClusterPort(c.Leader(c.group.ID))
+	return c.fronts.dialClusterPort(c.portOf(c.Leader(c.group.ID), c.group.ID))
+}
+
+func dialReplica(c *scaleCluster) *redisconn.Conn {
+	return c.fronts.dialClusterPort(c.portOf(c.group.Replicas[1].Node, c.group.ID))
 }
 
 func hundredTimes(format string) string {
@@ -25,6 +29,7 @@ func clusterScaleCases() []scaleCase {
 	const library = `"#!lua name=scale\nredis.register_function('count', function(keys) return redis.call('incr', keys[1]) end)"`
 	return []scaleCase{
 		{name: "cluster GET", dial: dialMaster, commands: "GET {t}a"},
+		{name: "cluster GET at a replica", dial: dialReplica, prepare: "READONLY", commands: "GET {t}a"},
 		{name: "cluster SET", dial: dialMaster, commands: "SET {t}a 1", rounds: 1, entries: 1},
 		{name: "cluster script", dial: dialMaster, commands: `EVAL "return redis.call('incr', KEYS[1])" 1 {t}n`, rounds: 1, entries: 1},
 		{name: "cluster FCALL", dial: dialMaster, prepare: "FUNCTION LOAD " + library, commands: "FCALL count 1 {t}n", rounds: 1, entries: 1},

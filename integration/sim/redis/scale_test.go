@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/workload"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard"
 )
 
 // What a command costs must not grow with the cluster. rounds_test.go explains how round trips are counted.
@@ -57,11 +58,23 @@ func TestSimCostsDoNotGrowWithTheCluster(t *testing.T) {
 			})
 		})
 	}
+	t.Run("12 nodes with a range of ports", func(t *testing.T) {
+		simcluster.InFakeTime(t, func(t *testing.T) {
+			c := newTunedScaleCluster(t, 12, 12, withRange(op.RedisHash, 16))
+			for _, test := range slices.Concat(plainScaleCases(), clusterScaleCases()) {
+				test.check(c)
+			}
+		})
+	})
 }
 
 func newScaleCluster(t *testing.T, nodes, groups int) *scaleCluster {
+	return newTunedScaleCluster(t, nodes, groups, withRedisPorts(op.RedisHash))
+}
+
+func newTunedScaleCluster(t *testing.T, nodes, groups int, tune func(*shard.Config)) *scaleCluster {
 	c := &scaleCluster{farCluster: spaceOut(simcluster.NewUnformed(t, nodes, groups))}
-	c.Tune = withRedisPorts(op.RedisHash)
+	c.Tune = tune
 	c.Form()
 	c.fronts.serve()
 	time.Sleep(5 * time.Second) // leaders move to their preferred replicas

@@ -14,7 +14,7 @@ type Front struct {
 	Conns chan net.Conn
 	Ended chan struct{}
 
-	ClusterPort *Front
+	ClusterPorts []*Front
 }
 
 func newSimFront() *Front {
@@ -47,9 +47,17 @@ func (l *Front) Dial() *redisconn.Conn {
 func (c *Cluster) ServeRedis(id string) *Front {
 	s := c.Nodes[id]
 	l := newSimFront()
-	l.ClusterPort = newSimFront()
+	l.ClusterPorts = []*Front{newSimFront()}
+	s.Node.Roster().Refresh()
+	var more []net.Listener
+	for range len(s.Node.Roster().View().Members[id].Ports) - 1 {
+		port := newSimFront()
+		l.ClusterPorts = append(l.ClusterPorts, port)
+		more = append(more, port)
+	}
 	cfg := resp.ServerConfig{
-		Listener: l, ClusterListener: l.ClusterPort, Cluster: s.Caller, Node: s.Node, Replicas: s.Node.Replicas(), Logger: slog.New(slog.DiscardHandler),
+		Listener: l, ClusterListener: l.ClusterPorts[0], MoreClusterListeners: &more,
+		Cluster: s.Caller, Node: s.Node, Replicas: s.Node.Replicas(), Logger: slog.New(slog.DiscardHandler),
 	}
 	if c.TuneFront != nil {
 		c.TuneFront(s.Node, &cfg)

@@ -84,6 +84,12 @@ func NewServer(cfg Config) *Server {
 // Uptime is the clock of command.Request.Begun. It is cheaper than the time of day.
 func (s *Server) Uptime() time.Duration { return time.Since(s.started) }
 
+// Zone returns the node's zone, or "".
+func (s *Server) Zone() string {
+	node, _ := s.Cluster.Map().Node(s.Node.ID())
+	return node.Zone
+}
+
 // IdleLimit returns how long a connection may send no command. 0 is no limit.
 func (s *Server) IdleLimit() time.Duration { return time.Duration(s.idleSeconds.Load()) * time.Second }
 

@@ -51,6 +51,9 @@ func (c *Client) settings() map[string]string {
 	if s.Dump != nil {
 		maps.Copy(all, s.Dump.Settings())
 	}
+	if s.Zone() != "" {
+		all["availability-zone"] = s.Zone()
+	}
 	if c.Session.ClusterPort {
 		all["cluster-require-full-coverage"] = "no"
 	}

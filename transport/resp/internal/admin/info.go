@@ -86,8 +86,8 @@ func infoServer(c *Client) ([]string, error) {
 		"redis_version:" + script.RedisVersion, "redis_mode:" + c.Mode().Name, "ringraft_version:" + c.Server.Version,
 		"ringraft_node:" + c.Server.Node.ID(), "os:" + runtime.GOOS + " " + runtime.GOARCH, "arch_bits:" + strconv.Itoa(strconv.IntSize),
 		"server_time_usec:" + strconv.FormatInt(c.Server.Cluster.Now().UnixMicro(), 10),
-		"process_id:" + strconv.Itoa(os.Getpid()), "run_id:" + topology.ID(c.Server.Node.ID()), "tcp_port:" + port,
-		fmt.Sprintf("uptime_in_seconds:%d", uptime), fmt.Sprintf("uptime_in_days:%d", uptime/86400),
+		"process_id:" + strconv.Itoa(os.Getpid()), "run_id:" + topology.Port{Node: c.Server.Node.ID(), Index: c.Session.PortIndex}.ID(), "tcp_port:" + port,
+		fmt.Sprintf("uptime_in_seconds:%d", uptime), fmt.Sprintf("uptime_in_days:%d", uptime/86400), "availability_zone:" + c.Server.Zone(),
 	}, nil
 }
 

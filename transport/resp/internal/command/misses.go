@@ -23,7 +23,7 @@ func (t *Tx) lookUpSources(q *Request) {
 			continue
 		}
 		for channel, message := range EventMessages(t.TellsOf, key, "keymiss") {
-			t.Publish(exec.Message{Channel: channel, Message: message, Miss: true})
+			t.Publish(exec.Message{Channel: channel, Message: message, Miss: true, Slot: t.SlotHash().SlotOf(key)})
 		}
 	}
 }

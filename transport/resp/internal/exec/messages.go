@@ -28,6 +28,7 @@ type Message struct {
 	Channel, Message []byte
 	Monitors         bool                 // it is a line for MONITOR, and has no channel
 	Miss             bool                 // it is the event of a read that found nothing
+	Slot             uint16               // of the key of a Miss
 	Publisher        messagelog.Publisher // set by Tx.Publish
 
 	delegated bool // see Tx.DelegateMessages

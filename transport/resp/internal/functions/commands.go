@@ -39,11 +39,11 @@ func (s *Store) Delete(client *session.Session, q command.Request, r *wire.Reply
 	return s.changeLibraries(client, func(ctx context.Context, l *Libraries) error {
 		i, found := l.find(name)
 		if found {
-			s.deletions.add(name)
+			s.deletions.add(name, client.PortIndex)
 			l.remove(i)
 			return nil
 		}
-		repeats := client.ClusterPort && s.deletedElsewhere(ctx, name)
+		repeats := client.ClusterPort && (s.deletions.has(script.SHA(name), client.PortIndex) || s.deletedElsewhere(ctx, name))
 		if !repeats {
 			return wire.Error("ERR Library not found")
 		}

@@ -32,23 +32,32 @@ type deletions struct {
 type deletion struct {
 	digest string // of the name, which may be long
 	time   time.Time
+	port   int // its index in the range
 }
 
-func (d *deletions) add(name string) {
+const noPort = -1
+
+func (d *deletions) add(name string, port int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.last) == maxDeletions {
 		d.last = d.last[1:]
 	}
-	d.last = append(d.last, deletion{script.SHA(name), time.Now()})
+	d.last = append(d.last, deletion{script.SHA(name), time.Now(), port})
+}
+
+// has reports whether a library has just been deleted, at any port but one.
+func (d *deletions) has(digest string, exceptPort int) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.last, func(x deletion) bool {
+		return x.digest == digest && x.port != exceptPort && time.Since(x.time) < deletionLife
+	})
 }
 
 // Handle answers the question of another node, without its [Mark]. The answer is empty for no.
 func (s *Store) Handle(digest []byte) []byte {
-	d := &s.deletions
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if slices.ContainsFunc(d.last, func(x deletion) bool { return x.digest == string(digest) && time.Since(x.time) < deletionLife }) {
+	if s.deletions.has(string(digest), noPort) {
 		return digest
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/changefeed"
@@ -16,13 +15,11 @@ import (
 
 // At the cluster port, a node sends the keyspace events of the log entries that it has proposed as a leader. So a program that subscribes
 // at each master gets each event once, also while leaders move. The node follows only its own replicas, unless it stands in for a leader.
+// In a range, the port of a follower sends its group's events too, as a replica of Redis does.
 
-// mapPeriod is how soon a change of the cluster map is noticed.
-const mapPeriod = 100 * time.Millisecond
-
-// Member is a node as a master or replica of a Redis Cluster.
+// Member is a port as a master or replica of a Redis Cluster.
 type Member struct {
-	ID   string
+	Port topology.Port
 	View func() *topology.View // returns the same pointer until something changes
 	// Proposed reports whether the node has proposed a log entry as a leader.
 	Proposed func(group, index uint64) bool
@@ -30,7 +27,7 @@ type Member struct {
 
 // ForClusterPort returns a notifier that sends the member's own events, until lifetime ends.
 func ForClusterPort(lifetime context.Context, cfg Config, member Member) *Notifier {
-	n := &Notifier{cfg: cfg, lifetime: lifetime, audience: pubsub.ClusterClients}
+	n := &Notifier{cfg: cfg, lifetime: lifetime, audience: pubsub.ClusterClients(member.Port.Index)}
 	n.follow = func(ctx context.Context) { n.followOwnKeys(ctx, member) }
 	return n
 }
@@ -57,7 +54,6 @@ func (n *Notifier) followOwnKeys(ctx context.Context, member Member) {
 		case <-ctx.Done():
 			return
 		case <-f.view.Roster.Changed:
-		case <-time.After(mapPeriod):
 		}
 		if f.member.View() != f.view {
 			f.update(ctx)
@@ -71,10 +67,10 @@ func (f *ownFeeds) update(ctx context.Context) {
 	if f.view.LostSlotsToNewMaster(older) {
 		f.notifier.disconnectSubscribers("a new master sends some of their events")
 	}
-	self := f.member.ID
+	self := f.member.Port.Node
 	hosted := f.view.Map.Replicas(self)
 	for _, group := range f.view.Map.Groups {
-		wanted := slices.Contains(hosted, group.ID) || f.view.Represents(group.ID)
+		wanted := slices.Contains(hosted, group.ID) && f.view.Hosts(group.ID) || f.view.Represents(group.ID)
 		stop, runs := f.stops[group.ID]
 		proposesNothing := group.IsCold(self) && !f.view.IsMasterOf(group.ID) // a feed that runs may still have events to send
 		switch {
@@ -140,8 +136,12 @@ func (f *ownFeed) handle(at changefeed.Attempt, page changefeed.Page) {
 		f.noteGap(at.From)
 	}
 	for _, e := range page.Events {
-		if f.sends(e.At.Index) {
-			f.notifier.publish(keyChange{key: e.Key, why: e.Why.String(), value: e.Value, version: e.Version}, f.named)
+		change := keyChange{key: e.Key, why: e.Why.String(), value: e.Value, version: e.Version}
+		switch {
+		case f.sends(e.At.Index):
+			f.notifier.publish(change, f.named)
+		case f.member.View().Mirrors(f.group):
+			f.notifier.publish(change.atReplica(), f.named)
 		}
 	}
 	if at.Starts() && at.Failures > 0 { // subscriptions were confirmed before the feed had a cursor
@@ -149,12 +149,20 @@ func (f *ownFeed) handle(at changefeed.Attempt, page changefeed.Page) {
 	}
 }
 
+// atReplica returns the change as a replica of Redis sees it: only a master expires and evicts.
+func (c keyChange) atReplica() keyChange {
+	if c.why == "expired" || c.why == "evicted" {
+		return keyChange{key: c.key, why: "deleted"}
+	}
+	return c
+}
+
 func (f *ownFeed) sends(index uint64) bool {
 	return f.member.Proposed(f.group, index) || f.member.View().Represents(f.group)
 }
 
 func (f *ownFeed) noteGap(at op.Cursor) {
-	if f.sends(at.Index) || f.member.View().IsMasterOf(f.group) {
+	if f.sends(at.Index) || f.member.View().IsMasterOf(f.group) || f.member.View().Mirrors(f.group) {
 		f.notifier.disconnectSubscribers(lostTrack)
 	}
 }

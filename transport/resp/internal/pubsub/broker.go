@@ -60,10 +60,30 @@ type Audience int
 const (
 	allClients Audience = iota
 	PlainClients
-	ClusterClients
+	firstClusterPort
 )
 
+// ClusterClients returns the audience of a port in the range of cluster ports.
+func ClusterClients(index int) Audience { return firstClusterPort + Audience(index) }
+
 func (a Audience) has(c Subscriber) bool { return a == allClients || a == c.Audience() }
+
+// topicsAmong returns the topics that have a subscriber in the audience.
+func (a Audience) topicsAmong(topics map[string]*topic) map[string]*topic {
+	if a == allClients {
+		return topics
+	}
+	own := map[string]*topic{}
+	for name, t := range topics {
+		for c := range t.subscribers {
+			if a.has(c) {
+				own[name] = t
+				break
+			}
+		}
+	}
+	return own
+}
 
 // topic is a channel or pattern with its subscribers at this node.
 type topic struct {
@@ -306,7 +326,7 @@ func (h *Broker) deliverLocked(list []Message) []Answer {
 
 func (h *Broker) answerLocked(m Message) Answer {
 	if m.Kind == ListChannels || m.Kind == ListPatterns {
-		return listNames(h.topics[m.topicKind()], m.Channel)
+		return listNames(m.Audience.topicsAmong(h.topics[m.topicKind()]), m.Channel)
 	}
 	if h.epochs.overtaken(m) {
 		m.Kind = overtakenMessage

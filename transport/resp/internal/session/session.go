@@ -29,6 +29,7 @@ type Defaults struct {
 	Age         uint64 // of level Bounded, in ms
 	OrderByKey  bool
 	ClusterPort bool
+	PortIndex   int
 }
 
 // Session is the state of one connection.
@@ -39,6 +40,7 @@ type Session struct {
 	Time    *TimeLimit
 
 	ClusterPort bool // the client has connected to the port with the contract of Redis Cluster
+	PortIndex   int  // the position of that port in its range
 
 	LastCommand atomic.Pointer[command.Spec]
 	Blocked     atomic.Pointer[waiting.Waiter] // while a blocking command sleeps
@@ -57,8 +59,9 @@ type Session struct {
 	transaction Transaction
 	queued      budget.Part // the memory of transaction
 
-	mu    sync.Mutex
-	label Label // the owner may read it without the lock
+	mu         sync.Mutex
+	label      Label       // the owner may read it without the lock, except for Topics
+	subscribes atomic.Bool // label.Subscribes
 }
 
 // Label is what other connections see of a session.
@@ -91,7 +94,7 @@ func (l *Label) Redirection() int64 {
 
 // New returns the session of a new connection.
 func New(id int64, account *budget.Account, limit *TimeLimit, user *access.User, defaults Defaults) *Session {
-	s := &Session{ID: id, Since: time.Now(), Account: account, Time: limit, ClusterPort: defaults.ClusterPort}
+	s := &Session{ID: id, Since: time.Now(), Account: account, Time: limit, ClusterPort: defaults.ClusterPort, PortIndex: defaults.PortIndex}
 	s.Options = caller.Options{User: user, Seen: new(caller.Seen)}
 	s.queued.Account = account
 	s.Reset(defaults)
@@ -124,6 +127,7 @@ func (s *Session) Relabel(change func(*Label)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change(&s.label)
+	s.subscribes.Store(s.label.Subscribes())
 }
 
 // User returns the user whose rights apply.
@@ -147,11 +151,11 @@ func (s *Session) LogIn(u *access.User) error {
 func (s *Session) Proto() int { return s.label.Proto }
 
 // OnlyListens reports whether the connection takes only the commands of subscribers. In RESP2, clients cannot tell messages from replies.
-func (s *Session) OnlyListens() bool { return s.label.Proto < 3 && s.label.Subscribes() }
+func (s *Session) OnlyListens() bool { return s.label.Proto < 3 && s.subscribes.Load() }
 
 // MayIdle reports whether the idle timeout does not apply.
 func (s *Session) MayIdle() bool {
-	return s.label.Subscribes() || s.label.Monitors || s.Tracking != nil
+	return s.subscribes.Load() || s.label.Monitors || s.Tracking != nil
 }
 
 // DB returns the database of the next command.

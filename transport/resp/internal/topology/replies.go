@@ -17,7 +17,17 @@ func ID(node string) string { return script.SHA(node) }
 func ShardID(master string) string { return ID("shard of " + master) }
 
 // MyShardID writes the reply to CLUSTER MYSHARDID.
-func (v *View) MyShardID(r *wire.Reply) { r.Text(ShardID(v.shardMaster().node)) }
+func (v *View) MyShardID(r *wire.Reply) {
+	master := v.shardMaster()
+	switch {
+	case master.dedicated():
+		r.Text(ShardID(fmt.Sprint("group ", master.hosted[0])))
+	case master.inRange:
+		r.Text(ShardID(master.id))
+	default:
+		r.Text(ShardID(master.Node))
+	}
+}
 
 // Info writes the reply to CLUSTER INFO. Unless alwaysOK is true, the state is "fail" if a group has no leader. At the cluster port, all
 // groups must have none: some clients do not connect in that state.
@@ -29,7 +39,7 @@ func (v *View) Info(r *wire.Reply, alwaysOK bool) {
 		}
 	}
 	state := "fail"
-	if alwaysOK || led == Slots || v.clusterPort && led > 0 {
+	if alwaysOK || led == Slots || v.self.Cluster && led > 0 {
 		state = "ok"
 	}
 	var newest uint64
@@ -42,7 +52,7 @@ func (v *View) Info(r *wire.Reply, alwaysOK bool) {
 }
 
 func (v *View) epochOf(m *member) uint64 {
-	if !v.clusterPort {
+	if !v.self.Cluster {
 		return 1
 	}
 	return cmp.Or(m.master, m).term
@@ -72,8 +82,8 @@ func (v *View) lineOf(m *member) string {
 		flags += ",fail"
 		link = "disconnected"
 	}
-	line := fmt.Appendf(nil, "%s %s:%d@%d %s %s 0 0 %d %s", m.id, m.host, m.port, m.port, flags, master, v.epochOf(m), link)
-	for _, s := range v.sharesOf(m) {
+	line := fmt.Appendf(nil, "%s %s:%d@%d %s %s 0 0 %d %s", m.id, m.host, m.number, m.number, flags, master, v.epochOf(m), link)
+	for _, s := range m.shares {
 		line = fmt.Appendf(line, " %d-%d", s.first, s.last)
 	}
 	return string(line)
@@ -88,7 +98,7 @@ func (v *View) Replicas(r *wire.Reply, id []byte) error {
 	case v.members[i].master != nil:
 		return wire.Error("ERR The specified node is not a master")
 	}
-	replicas := v.replicasOf(v.members[i])
+	replicas := v.members[i].replicas
 	r.Array(len(replicas))
 	for _, m := range replicas {
 		r.Text(v.lineOf(m))
@@ -106,9 +116,9 @@ func (v *View) Slots(r *wire.Reply) {
 		for _, m := range s.nodes {
 			r.Array(4)
 			r.Text(m.host)
-			r.Integer(int64(m.port))
+			r.Integer(int64(m.number))
 			r.Text(m.id)
-			if v.clusterPort {
+			if v.self.Cluster {
 				r.Dict(0)
 			} else {
 				r.Array(0)
@@ -125,38 +135,63 @@ func (v *View) Shards(r *wire.Reply, offsetsOf Offsets) {
 	masters := v.masters()
 	r.Array(len(masters))
 	for _, master := range masters {
-		shares := v.sharesOf(master)
-		var nodes []string
 		r.Dict(2)
 		r.Text("slots")
-		r.Array(2 * len(shares))
-		for _, s := range shares {
+		r.Array(2 * len(master.shares))
+		for _, s := range master.shares {
 			r.Integer(int64(s.first))
 			r.Integer(int64(s.last))
-			for _, m := range s.nodes {
-				if !slices.Contains(nodes, m.node) {
-					nodes = append(nodes, m.node)
-				}
-			}
 		}
+		ports := master.shard()
+		var nodes []string
+		for _, m := range ports {
+			nodes = append(nodes, m.Node)
+		}
+		offsets := offsetsOf(master.groups, nodes)
 		r.Text("nodes")
-		v.writeShardNodes(r, nodes, offsetsOf(master.groups, nodes))
+		r.Array(len(ports))
+		role := "master"
+		for _, m := range ports {
+			v.writeShardNode(r, m, role, offsets[m.Node])
+			role = "replica"
+		}
 	}
 }
 
-func (v *View) writeShardNodes(r *wire.Reply, nodes []string, offsets map[string]uint64) {
-	r.Array(len(nodes))
-	role := "master"
-	for _, node := range nodes {
-		m := v.named(node)
-		health := "online"
-		if m.down {
-			health = "fail"
-		}
-		r.Dict(7)
-		r.Texts("id", m.id, "ip", m.host, "endpoint", m.host, "role", role, "health", health)
-		r.Field("port", int64(m.port))
-		r.Field("replication-offset", int64(offsets[node]))
-		role = "replica"
+// shard returns a master, and then all replicas of its slots.
+func (m *member) shard() (ports []*member) {
+	if m.Cluster {
+		return append([]*member{m}, m.replicas...)
 	}
+	for _, s := range m.shares {
+		for _, port := range s.nodes {
+			if !slices.Contains(ports, port) {
+				ports = append(ports, port)
+			}
+		}
+	}
+	return ports
+}
+
+// writeShardNode names the zone only in a range. go-redis 9.14 refuses unknown fields, so that would break programs at the older ports.
+func (v *View) writeShardNode(r *wire.Reply, m *member, role string, offset uint64) {
+	var zone []string
+	if v.self.inRange && m.zone != "" {
+		zone = []string{"availability-zone", m.zone}
+	}
+	r.Dict(7 + len(zone)/2)
+	r.Texts("id", m.id, "ip", m.host, "endpoint", m.host, "role", role, "health", m.health())
+	r.Field("port", int64(m.number))
+	r.Field("replication-offset", int64(offset))
+	r.Texts(zone...)
+}
+
+func (m *member) health() string {
+	switch {
+	case m.down:
+		return "fail"
+	case m.Cluster && m.master != nil && !m.stays:
+		return "loading"
+	}
+	return "online"
 }

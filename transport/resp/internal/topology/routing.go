@@ -28,7 +28,7 @@ func (v *View) Serves(slot uint16, followerMay bool) bool {
 	if o.master == v.self || !o.led {
 		return true
 	}
-	return v.self.stays && (o.standIn || followerMay && slices.Contains(o.holders, v.self))
+	return v.self.stays && (o.standIn || followerMay && (o.master == v.self.master || slices.Contains(o.holders, v.self)))
 }
 
 // Redirect returns MOVED for one of Redis's slots, or nil if the node serves it.
@@ -36,11 +36,23 @@ func (v *View) Redirect(slot uint16, followerMay bool) error {
 	if v.Serves(slot/PerSlot, followerMay) {
 		return nil
 	}
+	return v.movedUnlessMaster(slot)
+}
+
+// RedirectSubscriber returns MOVED if the shard channels of one of Redis's slots belong to another shard. It waits out an election.
+func (v *View) RedirectSubscriber(slot uint16) error {
+	if !v.Complete() || v.OwnsRedisSlot(slot) || v.Map.Hash == op.RedisHash && !v.bySlot[slot/PerSlot].led {
+		return nil
+	}
+	return v.movedUnlessMaster(slot)
+}
+
+func (v *View) movedUnlessMaster(slot uint16) error {
 	master := v.masterAt(slot)
 	if master == v.self {
 		return nil
 	}
-	return wire.Error(fmt.Sprintf("MOVED %d %s:%d", slot, master.host, master.port))
+	return wire.Error(fmt.Sprintf("MOVED %d %s:%d", slot, master.host, master.number))
 }
 
 func (v *View) masterAt(slot uint16) *member {
@@ -66,6 +78,17 @@ func (v *View) IsMasterOf(group uint64) bool {
 	return o != nil && o.master == v.self
 }
 
+// Hosts reports whether the node's replica of a group has this port.
+func (v *View) Hosts(group uint64) bool {
+	return v.self != nil && slices.Contains(v.self.hosted, group)
+}
+
+// Mirrors reports whether the port is a master or replica in a range, and has only this group. Like in Redis, it then reports all the
+// group's changes in either role.
+func (v *View) Mirrors(group uint64) bool {
+	return v.Hosts(group) && v.self.dedicated() && slices.Contains(v.OwnGroups(), group)
+}
+
 // Represents reports whether the node is the master of a group whose leader has no cluster port.
 func (v *View) Represents(group uint64) bool {
 	return v.IsMasterOf(group) && v.owners[group].standIn && v.owners[group].led
@@ -80,8 +103,8 @@ func (v *View) LostSlotsToNewMaster(older *View) bool {
 		if older.bySlot[slot].master != older.self || o.master == v.self {
 			continue
 		}
-		successor := older.named(o.master.node)
-		if successor == nil || len(successor.groups) == 0 {
+		wasMaster := func(m *member) bool { return m.Port == o.master.Port && len(m.groups) > 0 }
+		if !slices.ContainsFunc(older.byNode[o.master.Node], wasMaster) {
 			return true
 		}
 	}
@@ -91,19 +114,19 @@ func (v *View) LostSlotsToNewMaster(older *View) bool {
 // Role returns the role that the node has in the replies to CLUSTER. A witness is no master in other replies.
 func (v *View) Role() replication.Role {
 	if master := v.self.master; master != nil {
-		return replication.ReplicaOf(v.self.node, master.instance(), !master.down)
+		return replication.ReplicaOf(v.self.Node, master.instance(), !master.down)
 	}
-	if v.Map.IsWitness(v.self.node) && len(v.self.groups) == 0 {
+	if v.Map.IsWitness(v.self.Node) && len(v.self.groups) == 0 {
 		master := v.shares[0].nodes[0]
-		return replication.WitnessOf(v.self.node, master.instance(), !master.down)
+		return replication.WitnessOf(v.self.Node, master.instance(), !master.down)
 	}
 	var replicas []replication.Instance
-	for _, replica := range v.replicasOf(v.self) {
+	for _, replica := range staying(v.self.replicas) {
 		replicas = append(replicas, replica.instance())
 	}
-	return replication.MasterOf(v.self.node, replicas)
+	return replication.MasterOf(v.self.Node, replicas)
 }
 
 func (m *member) instance() replication.Instance {
-	return replication.Instance{Node: m.node, Address: net.JoinHostPort(m.host, strconv.Itoa(m.port))}
+	return replication.Instance{Node: m.Node, Address: net.JoinHostPort(m.host, strconv.Itoa(m.number))}
 }

@@ -1,0 +1,57 @@
+package server
+
+import (
+	"fmt"
+	"net"
+
+	"github.com/ringraft/ringraft/internal/redis/portrange"
+)
+
+// This file has the range of ports for Redis Cluster clients.
+
+// splitClusterRange leaves the first port of each range in its field.
+func (c *Config) splitClusterRange() error {
+	listened, err := portrange.Addresses(c.RedisCluster)
+	if err != nil {
+		return invalid("RedisCluster", c.RedisCluster, "%v", err)
+	}
+	advertised, err := portrange.Addresses(c.AdvertiseRedisCluster)
+	if err != nil {
+		return invalid("AdvertiseRedisCluster", c.AdvertiseRedisCluster, "%v", err)
+	}
+	if len(advertised) > 1 && len(advertised) != len(listened) {
+		return invalid("AdvertiseRedisCluster", c.AdvertiseRedisCluster, "it has %d ports, and the node listens on %d", len(advertised), len(listened))
+	}
+	_, digits, _ := net.SplitHostPort(advertised[0]) // checkAdvertised names other faults
+	first, _ := net.LookupPort("tcp", digits)
+	if first+len(listened)-1 > 65535 {
+		return invalid("AdvertiseRedisCluster", c.AdvertiseRedisCluster, "its %d ports would go beyond 65535", len(listened))
+	}
+	c.RedisCluster = listened[0]
+	c.moreClusterPorts = append(c.moreClusterPorts, listened[1:]...)
+	c.AdvertiseRedisCluster = advertised[0]
+	return nil
+}
+
+// moreClusterFront returns the key in Node.listeners for one of Config.moreClusterPorts.
+func moreClusterFront(i int) string { return fmt.Sprint("RedisCluster+", i+1) }
+
+func (n *Node) moreClusterListeners() *[]net.Listener {
+	var listeners []net.Listener
+	for i := range n.cfg.moreClusterPorts {
+		listeners = append(listeners, n.listeners[moreClusterFront(i)])
+	}
+	return &listeners
+}
+
+// releaseClusterListeners leaves it to the front to close them.
+func (n *Node) releaseClusterListeners() {
+	delete(n.listeners, "RedisCluster")
+	for i := range n.cfg.moreClusterPorts {
+		delete(n.listeners, moreClusterFront(i))
+	}
+}
+
+func (n *Node) newPortAssigner() *portrange.Assigner {
+	return portrange.NewAssigner(1+len(n.cfg.moreClusterPorts), n.settings.clusterPorts(), n.settings.saveClusterPorts, n.log)
+}

@@ -1,0 +1,79 @@
+package resp
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+)
+
+// When a slot leaves the shard of a cluster port, the subscribers of its shard channels get SUNSUBSCRIBE. Clients then subscribe at the new
+// master, and some would otherwise get each message from both.
+
+// followSlots ends these subscriptions after each change of the cluster, until ctx ends.
+func (s *Server) followSlots(ctx context.Context) {
+	for ctx.Err() == nil {
+		changed := s.roster.View().Changed
+		for _, c := range s.cluster.conns() {
+			c.subscriptions.mu.Lock()
+			c.endMovedChannelsLocked()
+			c.subscriptions.mu.Unlock()
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// claimSubscriptions keeps followSlots from the subscriptions until releaseSubscriptions. The reading goroutine may nest these calls.
+func (c *conn) claimSubscriptions() {
+	c.subscriptions.mu.Lock()
+	defer c.subscriptions.mu.Unlock()
+	c.subscriptions.claims++
+}
+
+func (c *conn) releaseSubscriptions() {
+	c.subscriptions.mu.Lock()
+	defer c.subscriptions.mu.Unlock()
+	c.subscriptions.claims--
+	c.endMovedChannelsLocked()
+}
+
+// noteShardChannel follows a subscription, which an older view may have admitted.
+func (s *subscriptions) noteShardChannel(name []byte) {
+	if s.checked != nil && s.checked.RedirectSubscriber(slotOfKey(name)) != nil {
+		s.checked = nil
+	}
+}
+
+func (c *conn) endMovedChannelsLocked() {
+	const kind = pubsub.ShardTopic
+	s := &c.subscriptions
+	if !c.session.ClusterPort || s.claims > 0 {
+		return
+	}
+	if s.count(kind) == 0 {
+		s.checked = nil
+		return
+	}
+	view := c.port.view()
+	if view == s.checked {
+		return
+	}
+	s.checked = view
+	var moved []string
+	for name := range s.names[kind] {
+		if view.RedirectSubscriber(slotOfKey([]byte(name))) != nil {
+			moved = append(moved, name)
+		}
+	}
+	slices.Sort(moved)
+	for _, name := range moved {
+		c.unsubscribe(kind, name)
+		c.server.hub.Unsubscribe(c, kind, name, func() {
+			c.showSubscriptions()
+			c.confirm(verbs[kind].unsubscribe, []byte(name), s.count(kind))
+		})
+	}
+}
