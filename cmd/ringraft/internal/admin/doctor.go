@@ -80,7 +80,7 @@ func (r *report) diagnose(m placement.Map) {
 	r.Findings = slices.Clone(r.Status.Problems)
 	r.Archive = archivehealth.Summarize(r.Nodes)
 	r.Traffic = newTraffic(m, r.Nodes)
-	r.Findings = slices.Concat(r.Findings, findings(m, r.Nodes), r.Traffic.findings(m), r.Traffic.idleNodes(m, r.Status))
+	r.Findings = slices.Concat(r.Findings, findings(m, r.Nodes), r.Traffic.findings(m), r.Traffic.idleNodes(m, r.Status), smallRanges(r.Nodes))
 }
 
 // overview is text for a large cluster.

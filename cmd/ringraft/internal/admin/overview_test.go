@@ -139,3 +139,12 @@ func TestTheOverviewMarksAPartialCount(t *testing.T) {
 		}
 	}
 }
+
+func TestDoctorNamesARangeThatIsTooSmall(t *testing.T) {
+	t.Parallel()
+	nodes := []op.NodeStatus{{Node: "n1"}, {Node: "n2", MissingPorts: 3}, {Node: "n3", MissingPorts: 1}}
+	found := strings.Join(smallRanges(nodes), "\n")
+	if !strings.Contains(found, "2 of 3 nodes, and n2 needs 3 more") || smallRanges(nodes[:1]) != nil {
+		t.Errorf("found %q, and %q without a fault", found, smallRanges(nodes[:1]))
+	}
+}

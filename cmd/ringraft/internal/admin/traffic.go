@@ -90,3 +90,22 @@ func (t traffic) idleNodes(m placement.Map, doc StatusDocument) []string {
 	}
 	return []string{finding + "move leaders with ringraft cluster transfer"}
 }
+
+// smallRanges returns a finding if some replicas have no cluster port of their own.
+func smallRanges(nodes []op.NodeStatus) []string {
+	var worst op.NodeStatus
+	short := 0
+	for _, n := range nodes {
+		if n.MissingPorts > 0 {
+			short++
+		}
+		if n.MissingPorts > worst.MissingPorts {
+			worst = n
+		}
+	}
+	if short == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the range of --resp-cluster is too small on %d of %d nodes, and %s needs %d more: restart them with a port for each replica",
+		short, len(nodes), worst.Node, worst.MissingPorts)}
+}

@@ -43,7 +43,7 @@ Examples:
   ringraft dev --sentinel-port 26379 --with-archive
   ringraft dev
   ringraft dev --nodes 5 --base-port 9000 --data ./five
-  ringraft dev --resp-cluster-port 7000
+  ringraft dev --resp-cluster-port 7000 --resp-cluster-range 16
   ringraft dev --witness --sentinel-port 26379
   ringraft dev --secure`,
 		Flags: []cli.Flag{
@@ -61,6 +61,7 @@ Examples:
 			&cli.IntFlag{Name: "base-port", Usage: "`PORT`: node i listens for clients on PORT+i, for other nodes on PORT+10+i, for HTTP on PORT+30+i, for health checks and metrics on PORT+40+i", Value: 7400},
 			&cli.IntFlag{Name: "resp-port", Usage: "`PORT`: node i listens for Redis clients on PORT+i-1; 0 means none", DefaultText: "6379, or --base-port + 21"},
 			&cli.IntFlag{Name: "resp-cluster-port", Usage: "`PORT`: node i listens for Redis Cluster clients on PORT+i-1", DefaultText: "none"},
+			&cli.IntFlag{Name: "resp-cluster-range", Usage: "`NUMBER` of such ports for each node. With one for each group, clients also find the replicas", Value: 1},
 			&cli.IntFlag{Name: "sentinel-port", Usage: "`PORT`: node i answers as a Redis Sentinel on PORT+i-1, and the nodes are in standalone mode", DefaultText: "none"},
 		},
 		Action: con.Action(0, 0, dev),
@@ -105,6 +106,7 @@ func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
 	replicas, resp, base := cmd.Choice("replicas"), respPort(&cmd.Flags), cmd.Int("base-port", 1, 65535-49)
 	sentinel := cmd.Int("sentinel-port", 0, 65535-8)
 	clusterPort := cmd.Int("resp-cluster-port", 0, 65535-8)
+	clusterRange := cmd.Int("resp-cluster-range", 1, 1024)
 	var chosen []string // the nodes' defaults for these depend on their ports
 	for _, flag := range []string{"leader-placement", "slots"} {
 		if cmd.CLI.IsSet(flag) {
@@ -177,7 +179,7 @@ func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
 		return nil, err
 	}
 	cluster.openSentinels(sentinel)
-	return cluster, cluster.openClusterPorts(clusterPort)
+	return cluster, cluster.openClusterPorts(clusterPort, clusterRange)
 }
 
 // checkDevCopies refuses what the nodes would refuse, because they would be restarted for ever.
@@ -249,17 +251,27 @@ func (d *devCluster) openSentinels(first int) {
 	}
 }
 
-// openClusterPorts lets the nodes listen for Redis Cluster clients, from the port first on; 0 is none.
-func (d *devCluster) openClusterPorts(first int) error {
-	if first == 0 {
+// openClusterPorts gives each node a range of ports for Redis Cluster clients, from the port first on; 0 is none.
+func (d *devCluster) openClusterPorts(first, perNode int) error {
+	switch {
+	case first == 0 && perNode > 1:
+		return console.Usagef("--resp-cluster-range needs --resp-cluster-port")
+	case first == 0:
 		return nil
 	}
-	for i, n := range d.nodes {
-		n.respCluster = loopbackAt(first + i)
-		if err := free(n.respCluster); err != nil {
-			return fmt.Errorf("node %s cannot listen on %s; choose another --resp-cluster-port: %w", n.id, n.respCluster, err)
+	for _, n := range d.nodes {
+		last := first + perNode - 1
+		for port := first; port <= last; port++ {
+			if err := free(loopbackAt(port)); err != nil {
+				return fmt.Errorf("node %s cannot listen on %s; choose another --resp-cluster-port: %w", n.id, loopbackAt(port), err)
+			}
+		}
+		n.respCluster = loopbackAt(first)
+		if last > first {
+			n.respCluster += fmt.Sprint("-", last)
 		}
 		n.args = append(n.args, "--resp-cluster", n.respCluster)
+		first = last + 1
 	}
 	return nil
 }

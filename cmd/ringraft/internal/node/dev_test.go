@@ -125,6 +125,8 @@ func TestDevNamesTheFlagForATakenPort(t *testing.T) {
 		Check(t, console.ExitFailed, "", "--base-port")
 	clitest.Invocation{}.Run(t, "dev", "--nodes", "1", "--data", t.TempDir(), "--resp-port", "0", "--resp-cluster-port", strconv.Itoa(port)).
 		Check(t, console.ExitFailed, "", "--resp-cluster-port")
+	clitest.Invocation{}.Run(t, "dev", "--nodes", "1", "--data", t.TempDir(), "--resp-port", "0", "--resp-cluster-port", strconv.Itoa(port-1), "--resp-cluster-range", "2").
+		Check(t, console.ExitFailed, "", "--resp-cluster-port")
 }
 
 func TestDevRefusesTooFewCopiesInMemory(t *testing.T) {
