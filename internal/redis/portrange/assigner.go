@@ -58,7 +58,7 @@ func (a *Assigner) Follow(m *placement.Map, node string) {
 	before := a.missing.Swap(missing)
 	if missing > before {
 		a.log.Warn("the range of --resp-cluster is too small, so several replicas share its last port; restart the node with a port for each replica",
-			"limit", len(table), "groups", len(groups))
+			"ports", len(table), "replicas", len(groups))
 	}
 }
 
