@@ -31,7 +31,7 @@ func TestBatches(t *testing.T) {
 	master := d.address(d.master(t))
 	for _, l := range append([]operated{{name: "rueidis", operate: rueidisBatches}}, batchScripts...) {
 		t.Run(l.name, func(t *testing.T) {
-			needDebian(t, l.needs)
+			need(t, debian(l.needs))
 			began := time.Now()
 			l.operate(t, master, func(step string) { t.Logf("%4.1f s: %s", time.Since(began).Seconds(), step) })
 		})

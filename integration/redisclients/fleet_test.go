@@ -19,11 +19,15 @@ import (
 
 const (
 	machines      = 5 // with or without a node
+	rangeSize     = 5 // cluster ports of a machine
 	firstPassword = "the-first-password"
 )
 
 // machine has the addresses of a node. A new node may take over the machine of a removed one.
-type machine struct{ native, peer, redis, sentinel, cluster string }
+type machine struct {
+	native, peer, redis, sentinel, cluster string
+	clusterRange                           []string // begins with cluster
+}
 
 type fleetNode struct {
 	machine
@@ -42,7 +46,7 @@ type fleet struct {
 	nodes   []*fleetNode
 	lastID  int
 
-	clusterPorts bool // the nodes have them in place of Sentinels
+	mode mode
 }
 
 func startFleet(t *testing.T, program string, size int, flags ...string) *fleet {
@@ -52,7 +56,7 @@ func startFleet(t *testing.T, program string, size int, flags ...string) *fleet 
 }
 
 func newFleet(t *testing.T, program string, flags ...string) *fleet {
-	f := &fleet{t: t, dir: t.TempDir(), program: program, flags: flags, spare: reserveMachines(t)}
+	f := &fleet{t: t, dir: t.TempDir(), program: program, flags: flags, spare: reserveMachines(t), mode: sentinelMode}
 	f.run("cert", "ca")
 	f.run("cert", "user", "operator")
 	caFile := filepath.Join(f.dir, "certs", "ca.crt")
@@ -82,7 +86,12 @@ func (f *fleet) form(size int) {
 func reserveMachines(t *testing.T) (all []machine) {
 	next := cluster.ReservePorts(t).NextAddress
 	for range machines {
-		all = append(all, machine{next(), next(), next(), next(), next()})
+		m := machine{native: next(), peer: next(), redis: next(), sentinel: next()}
+		for range rangeSize {
+			m.clusterRange = append(m.clusterRange, next())
+		}
+		m.cluster = m.clusterRange[0]
+		all = append(all, m)
 	}
 	return all
 }
@@ -97,9 +106,12 @@ func (f *fleet) newNode() *fleetNode {
 		"--id", n.id, "--data", n.id, "--certs", "certs/node-" + n.id, "--requirepass", firstPassword,
 		"--native", n.native, "--peer", n.peer, "--resp", n.redis,
 	}, f.flags...)
-	if f.clusterPorts {
+	switch f.mode {
+	case portMode:
 		n.flags = append(n.flags, "--resp-cluster", n.cluster)
-	} else {
+	case rangeMode:
+		n.flags = append(n.flags, "--resp-cluster", n.cluster+"-"+portOf(n.clusterRange[rangeSize-1]))
+	case sentinelMode:
 		n.flags = append(n.flags, "--sentinel", n.sentinel)
 	}
 	f.nodes = append(f.nodes, n)

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -16,10 +17,15 @@ import (
 
 // library does a real job in TestLibraries.
 type library struct {
-	name  string
-	needs string // package of Debian
-	work  work
-	login login
+	name    string
+	install func() error // may be nil
+	work    work
+	login   login
+
+	// In TestRecovery:
+	mode    mode
+	clients []string
+	record  func(line string) // takes the reports
 }
 
 // work does a job until the context ends, and reports its parts. In the end it checks all parts.
@@ -29,25 +35,22 @@ var libraries = []library{
 	{name: "Asynq", work: asynqWork},
 	{name: "go-redis", work: goRedisWork},
 	{name: "redsync", work: redsyncWork},
-	{name: "redis-py", needs: "python3-redis", work: script("/usr/bin/python3", "redis_py.py")},
-	{name: "django-redis", needs: "python3-django-redis", work: script("/usr/bin/python3", "django_sessions.py")},
-	{name: "Celery", needs: "python3-celery", work: script("/usr/bin/python3", "celery_jobs.py")},
-	{name: "RQ", needs: "python3-rq", work: script("/usr/bin/python3", "rq_jobs.py")},
-	{name: "Sidekiq", needs: "ruby-sidekiq", work: script("ruby", "sidekiq_client.rb")},
+	{name: "redis-py", install: installPython, work: python("redis_py.py")},
+	{name: "django-redis", install: installPython, work: python("django_sessions.py")},
+	{name: "Celery", install: installPython, work: python("celery_jobs.py")},
+	{name: "RQ", install: installPython, work: python("rq_jobs.py")},
+	{name: "Sidekiq", install: debian("ruby-sidekiq"), work: script("ruby", "sidekiq_client.rb")},
 }
 
 // TestLibraries kills each node once, while all libraries work on one cluster. Each must go on after each kill.
 func TestLibraries(t *testing.T) {
 	t.Parallel()
-	all := slices.Concat(libraries, npmLibraries(t)) // before the others take the processors
+	isMissing := func(l library) bool { return l.install != nil && !isUsable(t, l.name, l.install()) }
+	all := slices.DeleteFunc(slices.Concat(libraries, npmLibraries(t)), isMissing) // before the others take the processors
 	d := start(t)
 	address := d.balance(t)
 	var jobs []*job
 	for _, l := range all {
-		if !installed(l.needs) {
-			t.Logf("%s is left out: Debian's package %s is not installed", l.name, l.needs)
-			continue
-		}
 		jobs = append(jobs, l.begin(t, address))
 	}
 	goOn := func(when string) {
@@ -98,7 +101,9 @@ type job struct {
 
 // report counts a part that is "done", or was "lost" and is done again.
 func (j *job) report(event string) {
-	if event == "lost" {
+	if j.record != nil {
+		j.record(event)
+	} else if event == "lost" {
 		j.lost.Add(1)
 	} else {
 		j.pauses.end()
@@ -123,16 +128,20 @@ func (l library) begin(t *testing.T, address string) *job {
 	return j
 }
 
+func (j *job) mustRun(t *testing.T) {
+	select {
+	case <-j.ended:
+		t.Fatalf("%s has ended: %v", j.name, j.err)
+	default:
+	}
+}
+
 // proceeds returns a probe that succeeds once some parts are done that were begun after now.
 func (j *job) proceeds(t *testing.T) func() error {
 	const batch = 2 // parts that are begun together
 	before := j.done.Load()
 	return func() error {
-		select {
-		case <-j.ended:
-			t.Fatalf("%s has ended: %v", j.name, j.err)
-		default:
-		}
+		j.mustRun(t)
 		if done := j.done.Load() - before; done <= batch {
 			return fmt.Errorf("%d parts are done", done)
 		}
@@ -151,7 +160,7 @@ func script(command ...string) work {
 		defer said.Close()
 		cmd := exec.CommandContext(until, command[0], command[1:]...)
 		cmd.Dir = filepath.Join("testdata", "libraries")
-		cmd.Env = append(os.Environ(), "ADDRESS="+address, "PYTHONDONTWRITEBYTECODE=1")
+		cmd.Env = append(os.Environ(), "ADDRESS="+address, "MODE="+string(j.mode), "CLIENTS="+strings.Join(j.clients, ","), "PYTHONDONTWRITEBYTECODE=1")
 		cmd.Env = append(cmd.Env, j.login.environment()...)
 		cmd.Stderr = said
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

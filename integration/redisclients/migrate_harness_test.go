@@ -244,3 +244,11 @@ func (p *process) signal(s os.Signal) *process {
 	}
 	return p
 }
+
+func unusedAddresses(t *testing.T, n int) []string {
+	list, err := cluster.FreeAddresses(cluster.Localhost, n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return list
+}

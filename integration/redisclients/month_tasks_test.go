@@ -68,11 +68,11 @@ func (m *month) upgrade() {
 	if m.witness {
 		m.convertToWitness(m.master())
 	}
-	writers := currentWriters(m.t)
-	if *monthWeeks == 1 {
-		writers = slices.DeleteFunc(writers, func(l library) bool { return l.name != "rueidis" })
+	for _, writer := range currentWriters() {
+		if *monthWeeks > 1 || writer.name == "rueidis" {
+			m.writers = append(m.writers, m.begin(library{name: writer.name, work: writer.work})...)
+		}
 	}
-	m.writers = append(m.writers, m.begin(writers...)...)
 }
 
 // convertToWitness restarts a node as one.

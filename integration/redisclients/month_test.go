@@ -59,9 +59,7 @@ func TestAnOperatorsMonthWithAWitness(t *testing.T) {
 
 func runMonth(t *testing.T, witness bool) {
 	needPackages(t)
-	if !installPython(t) {
-		t.SkipNow()
-	}
+	need(t, installPython)
 	seed := *monthSeed
 	if seed == 0 {
 		seed = rand.Uint64()
@@ -95,7 +93,7 @@ func (m *month) finish() {
 	c := m.master().connect(m.admin)
 	defer c.Close()
 	for _, j := range m.writers {
-		if missing := missingWrites(t, c, j); missing > 0 {
+		if missing := missingWrites(t, c, j.name, int(j.done.Load())); missing > 0 {
 			t.Errorf("%s has lost %d of %d writes", j.name, missing, j.done.Load())
 		}
 	}

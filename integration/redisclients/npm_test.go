@@ -27,27 +27,35 @@ var packages = sync.OnceValues(func() (dir string, err error) {
 	return dir, nil
 })
 
+func installNodeJS() error {
+	if _, err := exec.LookPath("npm"); err != nil {
+		return fmt.Errorf("%w: npm", errNotInstalled)
+	}
+	_, err := packages()
+	return err
+}
+
 // needPackages returns the directory of packages. Without npm, which comes with Node.js, it skips the test.
 func needPackages(t *testing.T) (dir string) {
 	t.Helper()
-	if _, err := exec.LookPath("npm"); err != nil {
-		t.Skip("npm is not installed")
-	}
-	dir, err := packages()
-	if err != nil {
-		t.Fatal(err)
-	}
+	need(t, installNodeJS)
+	dir, _ = packages() // need has checked the error
 	return dir
+}
+
+func nodeJSPrograms() []program {
+	activities := []string{"writes", "batches", "messages", "shard-messages"}
+	return []program{{name: "ioredis", install: installNodeJS, work: nodeJS("cluster.js"), clients: []client{
+		{name: "ioredis", modes: clusterModes, short: clusterModes, activities: activities, errorFree: plannedChanges},
+		{name: "ioredis-defaults", modes: clusterModes, activities: activities, waitsOut: []fault{silent}},
+	}}}
 }
 
 // npmLibraries installs libraries with npm, and returns them. Without npm, there are none.
 func npmLibraries(t *testing.T) []library {
 	t.Helper()
-	if _, err := exec.LookPath("npm"); err != nil {
+	if !isUsable(t, "Node.js", installNodeJS()) {
 		return nil
-	}
-	if _, err := packages(); err != nil {
-		t.Fatal(err)
 	}
 	return []library{
 		{name: "BullMQ", work: nodeJS("bullmq.js")},

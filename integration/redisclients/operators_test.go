@@ -28,18 +28,6 @@ type operated struct {
 	operate operator
 }
 
-// installed reports whether there are all these packages of Debian, which are separated by spaces.
-func installed(packages string) bool {
-	return packages == "" || exec.Command("dpkg", strings.Fields("-s "+packages)...).Run() == nil
-}
-
-func needDebian(t *testing.T, packages string) {
-	t.Helper()
-	if !installed(packages) {
-		t.Skipf("needs these packages of Debian: %s", packages)
-	}
-}
-
 // TestOperators does to long queues what operators do. One command, transaction or script then changes thousands of keys or elements.
 //
 // BullMQ's actions can all be repeated, so any node may die. In the other libraries, a lost reply loses or delays a job, also with Redis.
@@ -54,11 +42,11 @@ func TestOperators(t *testing.T) {
 		{name: "Bull", operate: nodeOperator("bull", "bull")},
 		{name: "Asynq", operate: operateAsynq},
 		{name: "Sidekiq", needs: "ruby-sidekiq", operate: scriptOperator("ruby", "sidekiq_operator.rb")},
-		{name: "RQ", needs: "python3-rq", operate: scriptOperator("/usr/bin/python3", "rq_operator.py")},
-		{name: "Celery", needs: "python3-celery", operate: scriptOperator("/usr/bin/python3", "celery_operator.py")},
+		{name: "RQ", operate: pythonOperator("rq_operator.py")},
+		{name: "Celery", operate: pythonOperator("celery_operator.py")},
 	}, batchScripts...) {
 		t.Run(l.name, func(t *testing.T) {
-			needDebian(t, l.needs)
+			need(t, debian(l.needs))
 			if d := start(t); l.anyNode {
 				l.operate(t, d.balance(t), d.killInSteps(t, 1, 2, 3))
 			} else {
@@ -123,6 +111,14 @@ func scriptOperator(command ...string) operator {
 		if err := cmd.Wait(); err != nil {
 			t.Errorf("%s: %v", command, err)
 		}
+	}
+}
+
+func pythonOperator(program string) operator {
+	return func(t *testing.T, address string, step func(string)) {
+		need(t, installPython)
+		interpreter, _ := pythonEnvironment() // need has checked the error
+		scriptOperator(interpreter, program)(t, address, step)
 	}
 }
 

@@ -4,43 +4,40 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
-	"path/filepath"
+	"strings"
 	"sync"
-	"testing"
 )
 
-// currentPython installs the packages in testdata/libraries/environment.yml, once, and returns their interpreter.
-var currentPython = sync.OnceValues(func() (string, error) {
-	dir, err := scratch()
-	if err != nil {
-		return "", err
+// pythonEnvironment returns the interpreter that has the packages of testdata/libraries/requirements.txt.
+var pythonEnvironment = sync.OnceValues(func() (string, error) {
+	if err := exec.Command("python3", "-c", "import ensurepip").Run(); err != nil {
+		return "", fmt.Errorf("%w: python3 with venv", errNotInstalled)
 	}
-	prefix := filepath.Join(dir, "python")
-	packages := filepath.Join("testdata", "libraries", "environment.yml")
-	out, err := exec.Command("micromamba", "create", "--quiet", "--yes", "--prefix", prefix, "--file", packages).CombinedOutput()
+	var messages strings.Builder
+	install := exec.Command("../../.ci/venv")
+	install.Stderr = &messages
+	interpreter, err := install.Output()
 	if err != nil {
-		return "", fmt.Errorf("micromamba create: %w\n%s", err, out)
+		return "", fmt.Errorf(".ci/venv: %w\n%s", err, &messages)
 	}
-	return filepath.Join(prefix, "bin", "python"), nil
+	return strings.TrimSpace(string(interpreter)), nil
 })
 
-// installPython returns false if micromamba is missing.
-func installPython(t *testing.T) bool {
-	t.Helper()
-	if _, err := exec.LookPath("micromamba"); err != nil {
-		t.Log("the current Python libraries are left out: they need micromamba")
-		return false
-	}
-	if _, err := currentPython(); err != nil {
-		t.Fatal(err)
-	}
-	return true
+func installPython() error {
+	_, err := pythonEnvironment()
+	return err
 }
 
-// python returns the work of a program in testdata/libraries that uses the current libraries.
+func pythonPrograms() []program {
+	return []program{{name: "redis-py", install: installPython, work: python("cluster.py"), clients: []client{
+		{name: "redis-py", modes: clusterModes, short: clusterModes, activities: []string{"batches"}, errorFree: plannedChanges, waitsOut: []fault{silent}},
+	}}}
+}
+
+// python returns the work of a program in testdata/libraries.
 func python(program string) work {
 	return func(until context.Context, address string, j *job) error {
-		interpreter, err := currentPython()
+		interpreter, err := pythonEnvironment()
 		if err != nil {
 			return err
 		}

@@ -20,8 +20,14 @@ import (
 // login lets a client into a cluster. The zero value is for a cluster without TLS and users.
 type login struct {
 	user, password string
+	database       int
 	caFile         string
 	tls            *tls.Config
+}
+
+// asTenant returns the login of a user that has only one database.
+func (l login) asTenant() login {
+	return login{user: "tenant", password: "the-password-of-the-tenant", database: 5, caFile: l.caFile, tls: l.tls}
 }
 
 // environment passes the login to a script.
@@ -29,7 +35,7 @@ func (l login) environment() []string {
 	if l.tls == nil {
 		return nil
 	}
-	return []string{"LOGIN_USER=" + l.user, "LOGIN_PASSWORD=" + l.password, "LOGIN_CA=" + l.caFile}
+	return []string{"LOGIN_USER=" + l.user, "LOGIN_PASSWORD=" + l.password, "LOGIN_CA=" + l.caFile, fmt.Sprint("LOGIN_DB=", l.database)}
 }
 
 func failoverClient(sentinels []string, login login) *redis.Client {
@@ -106,9 +112,9 @@ func rueidisWriter(adjust ...func(*rueidis.ClientOption)) work {
 }
 
 // readFromReplica checks the listed replicas with rueidis, which refuses a node that does not have that role.
-func readFromReplica(t *testing.T, sentinels []string, key string) {
+func readFromReplica(t *testing.T, way access, key string) {
 	t.Helper()
-	options := rueidisSentinelOptions(sentinels, login{})
+	options := rueidisSentinelOptions(way.addresses, way.login)
 	options.ReplicaOnly = true
 	eventually(t, "rueidis reads from a replica", func() error {
 		c, err := rueidis.NewClient(options)

@@ -2,12 +2,11 @@ package redisclients
 
 import (
 	"context"
-	"flag"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -16,8 +15,6 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-var failovers = flag.Int("failovers", 1, "how often the tests of Sentinel kill the master, and how often they silence it")
-
 // A writer knows only the Sentinels, and has the options of docs/clients.md. It adds 0, 1, 2… to the sets NAME:0 to NAME:7 in turn, which
 // lie in several groups. It pauses between writes, and repeats one that fails.
 const (
@@ -25,99 +22,27 @@ const (
 	writerPause = 20 * time.Millisecond
 )
 
+func writerProgram(name string, install func() error, w work) program {
+	modes := []mode{sentinelMode}
+	return program{name: name, install: install, work: w, clients: []client{{name: name, modes: modes, short: modes, activities: []string{"writes"}}}}
+}
+
 // currentWriters use the current versions of five clients.
-func currentWriters(t *testing.T) []library {
-	all := []library{{name: "go-redis", work: goRedisWriter}, {name: "rueidis", work: rueidisWriter()}}
-	if installPython(t) {
-		all = append(all, library{name: "redis-py", work: python("sentinel.py")})
+func currentWriters() []program {
+	return []program{
+		writerProgram("go-redis", nil, goRedisWriter),
+		writerProgram("rueidis", nil, rueidisWriter()),
+		writerProgram("redis-py", installPython, python("sentinel.py")),
+		writerProgram("ioredis", installNodeJS, nodeJS("sentinel.js", "ioredis")),
+		writerProgram("node-redis", installNodeJS, nodeJS("sentinel.js", "node-redis")),
 	}
-	if npmLibraries(t) != nil {
-		all = append(all, library{name: "ioredis", work: nodeJS("sentinel.js", "ioredis")}, library{name: "node-redis", work: nodeJS("sentinel.js", "node-redis")})
-	}
-	return all
 }
 
-func sentinelWriters(t *testing.T) []library {
-	all := append(currentWriters(t),
-		library{name: "Sidekiq", needs: "ruby-sidekiq", work: script("ruby", "sentinel.rb")},
-		library{name: "Predis", needs: "php-cli php-predis", work: script("php", "php/sentinel.php")},
+func writerPrograms() []program {
+	return append(currentWriters(),
+		writerProgram("Sidekiq", debian("ruby-sidekiq"), script("ruby", "sentinel.rb")),
+		writerProgram("Predis", debian("php-cli php-predis"), script("php", "php/sentinel.php")),
 	)
-	return slices.DeleteFunc(all, func(l library) bool {
-		missing := !installed(l.needs)
-		if missing {
-			t.Logf("%s is left out: it needs these packages of Debian: %s", l.name, l.needs)
-		}
-		return missing
-	})
-}
-
-// TestSentinelClients lets the master go silent, and kills it, while seven libraries write. It logs how long each has paused.
-func TestSentinelClients(t *testing.T) {
-	t.Parallel()
-	writers := sentinelWriters(t)
-	d := startWithSentinels(t)
-	system := replicatedSystem{
-		sentinels: d.sentinels(),
-		master:    func() int { return d.master(t) },
-		pid:       func(node int) int { return d.pid(t, node) },
-		kill:      func(node int) { d.kill(t, node) },
-	}
-	if lost := system.failMasters(t, writers); lost > 0 {
-		t.Errorf("%d acknowledged writes are lost", lost)
-	}
-	readFromReplica(t, d.sentinels(), "rueidis:0")
-}
-
-// replicatedSystem is Ringraft or Redis.
-type replicatedSystem struct {
-	sentinels []string
-	master    func() (node int) // waits until the system is whole
-	pid       func(node int) int
-	kill      func(node int)
-}
-
-// failMasters returns how many acknowledged writes are lost.
-func (s replicatedSystem) failMasters(t *testing.T, writers []library) (lost int) {
-	var jobs []*job
-	for _, l := range writers {
-		jobs = append(jobs, l.begin(t, strings.Join(s.sentinels, ",")))
-	}
-	allProceed(t, jobs)
-	s.logPauses(t, jobs, "silent", func(node int) {
-		whileSilent(t, s.pid(node), func() { allProceed(t, jobs) })
-	})
-	s.logPauses(t, jobs, "killed", func(node int) {
-		s.kill(node)
-		allProceed(t, jobs)
-	})
-	finishAll(t, jobs)
-	c := open(t, redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: s.sentinels}))
-	for _, j := range jobs {
-		missing := missingWrites(t, c, j)
-		t.Logf("%-10s %6d writes, %d lost", j.name, j.done.Load(), missing)
-		lost += missing
-	}
-	return lost
-}
-
-// logPauses lets one master after the other fail, and logs the longest pauses of the jobs.
-func (s replicatedSystem) logPauses(t *testing.T, jobs []*job, fault string, fail func(node int)) {
-	gaps := map[*job][]time.Duration{}
-	victim := s.master()
-	for range *failovers {
-		for _, j := range jobs {
-			j.pauses.takeLongest()
-		}
-		fail(victim)
-		victim = s.master()
-		for _, j := range jobs {
-			gaps[j] = append(gaps[j], j.pauses.takeLongest().Round(time.Millisecond))
-		}
-	}
-	for _, j := range jobs {
-		g := slices.Sorted(slices.Values(gaps[j]))
-		t.Logf("%-10s pauses for %d %s masters: median %v, 90 %% %v, most %v", j.name, len(g), fault, g[len(g)/2], g[len(g)*9/10], g[len(g)-1])
-	}
 }
 
 // whileSilent stops a process during a call. Its connections stay open, and get no replies.
@@ -156,13 +81,14 @@ func finishAll(t *testing.T, jobs []*job) {
 	}
 }
 
-func missingWrites(t *testing.T, c *redis.Client, j *job) (missing int) {
+func missingWrites(t *testing.T, c redis.Cmdable, writer string, writes int) (missing int) {
 	for set := range writerSets {
-		members, err := c.SMembersMap(t.Context(), fmt.Sprint(j.name, ":", set)).Result()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := set; i < int(j.done.Load()); i += writerSets {
+		var members map[string]struct{}
+		eventually(t, "a set is read", func() (err error) {
+			members, err = c.SMembersMap(t.Context(), fmt.Sprint(writer, ":", set)).Result()
+			return err
+		})
+		for i := set; i < writes; i += writerSets {
 			if _, found := members[strconv.Itoa(i)]; !found {
 				missing++
 			}
@@ -171,14 +97,15 @@ func missingWrites(t *testing.T, c *redis.Client, j *job) (missing int) {
 	return missing
 }
 
-// namedMaster returns the master's address, if all Sentinels name the same one and know each other.
-func namedMaster(ctx context.Context, sentinels []string) (master string, err error) {
+// namedMaster returns the master's address, if all Sentinels name the same one and know two others.
+func namedMaster(ctx context.Context, sentinels []string, secure *tls.Config) (master string, err error) {
 	for _, address := range sentinels {
-		c := redis.NewSentinelClient(&redis.Options{Addr: address, MaxRetries: -1})
+		c := redis.NewSentinelClient(&redis.Options{Addr: address, MaxRetries: -1, TLSConfig: secure})
 		defer c.Close()
 		m, err := c.Master(ctx, "mymaster").Result()
 		named := net.JoinHostPort(m["ip"], m["port"])
-		if err != nil || m["flags"] != "master" || m["num-other-sentinels"] != strconv.Itoa(len(sentinels)-1) || master != "" && named != master {
+		others, _ := strconv.Atoi(m["num-other-sentinels"]) // 0 after an error
+		if err != nil || m["flags"] != "master" || others < nodes-1 || master != "" && named != master {
 			return "", fmt.Errorf("%s answers %v, %v; others name %q", address, m, err, master)
 		}
 		master = named
@@ -190,7 +117,7 @@ func namedMaster(ctx context.Context, sentinels []string) (master string, err er
 func (d *dev) master(t *testing.T) (node int) {
 	t.Helper()
 	eventually(t, "the master leads all groups", func() error {
-		address, err := namedMaster(t.Context(), d.sentinels())
+		address, err := namedMaster(t.Context(), d.sentinels(), nil)
 		if err != nil {
 			return err
 		}

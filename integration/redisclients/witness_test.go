@@ -120,7 +120,7 @@ func TestLifeWithAWitness(t *testing.T) {
 		n.process.Kill()
 	}
 	f.recoverFromWitness(witness, memory)
-	if missing := missingWrites(t, open(t, witness.connect(f.admin)), writer); missing > 0 {
+	if missing := missingWrites(t, open(t, witness.connect(f.admin)), writer.name, int(writer.done.Load())); missing > 0 {
 		t.Errorf("%d of %d acknowledged writes are lost", missing, writer.done.Load())
 	}
 }

@@ -33,9 +33,9 @@ for _ in rounds():
         sizes = add(done)
     except (RedisError, RedisClusterException) as error:
         print(repr(error), file=sys.stderr, flush=True)
-        print("lost", flush=True)
+        print("redis-py batches error", repr(error), flush=True)
         continue
     done += 1
     if set(sizes) != {done}:
         sys.exit(f"the sets have {sizes} members, want {done}")
-    print("done", flush=True)
+    print("redis-py batches done", flush=True)

@@ -3,11 +3,13 @@ require "sidekiq"
 
 Sidekiq.logger.level = Logger::FATAL # each line of output counts as a write
 
+tls = { ssl: true, ssl_params: { ca_file: ENV.fetch("LOGIN_CA") } }
+login = { username: ENV.fetch("LOGIN_USER"), password: ENV.fetch("LOGIN_PASSWORD"), **tls }
 sentinels = ENV.fetch("ADDRESS").split(",").map do |address|
   host, port = address.split(":")
-  { host: host, port: Integer(port), timeout: 0.5 }
+  { host: host, port: Integer(port), timeout: 0.5, **tls }
 end
-Sidekiq.configure_client { |config| config.redis = { url: "redis://mymaster", name: "mymaster", sentinels: sentinels, role: :master, timeout: 0.5 } }
+Sidekiq.configure_client { |config| config.redis = { url: "redis://mymaster", name: "mymaster", sentinels: sentinels, role: :master, timeout: 0.5, **login } }
 
 told = Thread.new { $stdin.read }
 $stdout.sync = true

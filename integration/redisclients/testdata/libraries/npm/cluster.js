@@ -1,48 +1,66 @@
-// A client of the cluster port, see clusterport_test.go.
+// ioredis at the cluster ports, see recovery_test.go.
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster } from "ioredis";
 import { quiet } from "./work.js";
 
-const { ADDRESS, LOGIN_CA, LOGIN_PASSWORD: password } = process.env;
-const client = quiet(new Cluster(ADDRESS.split(","), {
-  enableAutoPipelining: true,
-  slotsRefreshTimeout: 30_000, // for a busy machine
-  redisOptions: { password, tls: { ca: readFileSync(LOGIN_CA) } },
-}));
-const keys = Array.from({ length: 12 }, (_, k) => `ioredis:${k}`);
+const { ADDRESS, CLIENTS, LOGIN_CA, LOGIN_PASSWORD: password } = process.env;
+const tls = { ca: readFileSync(LOGIN_CA) };
+const clusterOptions = {
+  shardedSubscribers: true,
+  slotsRefreshInterval: 2000,
+  redisOptions: { password, tls, socketTimeout: 5000 },
+};
+const options = {
+  "ioredis": { ...clusterOptions, enableAutoPipelining: true },
+  "ioredis-defaults": { shardedSubscribers: true, redisOptions: { password, tls } },
+};
 
 // While its slot map changes, ioredis can refuse an automatic pipeline of its own. It then sends none of those commands.
-async function pipelinedAdd(key, member) {
+async function pipelined(client, command, ...args) {
   try {
-    return await client.sadd(key, member);
+    return await client[command](...args);
   } catch (error) {
     if (!error.message.includes("same slots allocation group")) throw error;
-    const [[failure, added]] = await client.pipeline().sadd(key, member).exec(); // alone, so it needs no group
+    console.error(error.message);
+    const [[failure, reply]] = await client.pipeline()[command](...args).exec(); // alone, so it needs no group
     if (failure) throw failure;
-    return added;
+    return reply;
   }
 }
 
-async function add(member) {
-  await Promise.all(keys.slice(2).map((key) => pipelinedAdd(key, member)));
-  await client.multi().sadd(keys[0], member).exec();
-  await client.eval("return redis.call('sadd', KEYS[1], ARGV[1])", 1, keys[1], member);
-  const sizes = [];
-  for (const key of keys) sizes.push(await client.scard(key));
-  return sizes;
+// The sizes of the sets show a lost write or an old read.
+async function writeBatch(name, client, n) {
+  const keys = Array.from({ length: 12 }, (_, k) => `${name}:batch:${k}`);
+  await Promise.all(keys.slice(2).map((key) => pipelined(client, "sadd", key, n)));
+  await client.multi().sadd(keys[0], n).exec();
+  await pipelined(client, "eval", "return redis.call('sadd', KEYS[1], ARGV[1])", 1, keys[1], n);
+  for (const key of keys) {
+    const size = await pipelined(client, "scard", key);
+    if (size !== n + 1) console.log(`${name} batches wrong size ${size} of ${key}, want ${n + 1}`);
+  }
 }
 
-let done = 0;
-while (!process.stdin.readableEnded) {
-  await sleep(50);
-  const sizes = await add(done).catch(console.error);
-  if (!sizes) {
-    console.log("lost");
-    continue;
+async function repeat(name, activity, round) {
+  for (let n = 0; ; await sleep(100)) {
+    try {
+      await round(n);
+      console.log(name, activity, "done");
+      n++;
+    } catch (error) {
+      console.log(name, activity, "error", error.message);
+    }
   }
-  done++;
-  if (sizes.some((size) => size !== done)) throw new Error(`the sets have ${sizes} members, want ${done}`);
-  console.log("done");
 }
-process.exit();
+
+process.stdin.on("end", () => process.exit());
+for (const name of CLIENTS.split(",")) {
+  const client = quiet(new Cluster(ADDRESS.split(","), options[name]));
+  await new Promise((resolve) => client.once("ready", resolve));
+  client.on("message", (channel, number) => console.log(name, "messages done", channel, number));
+  client.on("smessage", (channel, number) => console.log(name, "shard-messages done", channel, number));
+  await client.subscribe("news");
+  for (let k = 0; k < 4; k++) await client.ssubscribe(`news:${k}`);
+  repeat(name, "writes", (n) => pipelined(client, "sadd", `${name}:${n % 8}`, n));
+  repeat(name, "batches", (n) => writeBatch(name, client, n));
+}
