@@ -129,12 +129,9 @@ func (g *guarded) tryNative(accounts []access.Account) {
 	}
 }
 
-var (
-	described  = regexp.MustCompile(`\*10 \$\d+ (\S+) :(-?\d+) \*\d+(?: \+\S+)* :(-?\d+) `)
-	subcommand = regexp.MustCompile(`\+([A-Z-]+) \((-?\d+)\)`)
-)
+var described = regexp.MustCompile(`\*10 \$\d+ (\S+) :(-?\d+) \*\d+(?: \+\S+)* :(-?\d+) `)
 
-// tryRedis tries all commands that COMMAND and HELP list. Scripts try them, too.
+// tryRedis tries all commands that COMMAND lists. Scripts try them, too.
 func (g *guarded) tryRedis() (table string) {
 	ask := func(user, command string) string {
 		if user == "" {
@@ -151,17 +148,17 @@ func (g *guarded) tryRedis() (table string) {
 		return name + strings.Repeat(" 1", max(n, -n)-len(strings.Fields(name)))
 	}
 	var lines, called []string
-	for _, c := range described.FindAllStringSubmatch(ask("ops", "COMMAND"), -1) {
+	all := ask("ops", "COMMAND")
+	for _, c := range described.FindAllStringSubmatch(all, -1) {
 		name, arity, keyed := c[1], c[2], c[3] != "0"
-		forms := []string{line(name, arity)}
-		if subs := subcommand.FindAllStringSubmatch(ask("ops", name+" HELP"), -1); arity == "-2" && len(subs) > 0 {
-			forms = nil
-			for _, s := range subs {
-				forms = append(forms, line(name+" "+strings.ToLower(s[1]), s[2]))
-			}
+		needsSubcommand := arity == "-2" && strings.Contains(all, " "+name+"|")
+		if needsSubcommand || strings.HasSuffix(name, "|help") {
+			continue
 		}
-		if lines = append(lines, forms...); keyed {
-			called = append(called, forms...)
+		form := line(strings.ReplaceAll(name, "|", " "), arity)
+		lines = append(lines, form)
+		if keyed || strings.HasPrefix(name, "memory|") {
+			called = append(called, form)
 		}
 	}
 	if len(lines) < 100 || len(called) < 30 {

@@ -56,7 +56,8 @@ const (
 	inAnyDatabase = `acl|cat acl|genpass acl|whoami asking auth client|caching client|capa client|getname client|getredir client|id client|info
 		client|kill client|list client|no-evict client|no-touch client|reply client|setinfo client|setname client|tracking client|trackinginfo
 		client|unblock cluster|countkeysinslot cluster|getkeysinslot cluster|info cluster|keyslot cluster|myid cluster|myshardid cluster|nodes
-		cluster|replicas cluster|shards cluster|slaves cluster|slots command|count command|docs command|getkeys command|info command|list
+		cluster|replicas cluster|shards cluster|slaves cluster|slots command|count command|docs command|getkeys command|getkeysandflags
+		command|info command|list
 		config|get discard echo exec function|dump function|kill function|list function|stats hello info lastsave module|list multi ping
 		psubscribe publish pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub punsubscribe quit readmode
 		readonly readwrite reset role script|exists script|kill script|load spublish ssubscribe subscribe sunsubscribe time unsubscribe unwatch

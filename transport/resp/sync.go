@@ -24,18 +24,23 @@ const errNoReplicas = wire.Error("ERR Ringraft feeds no Redis replicas. Use redi
 func syncCommands() []row {
 	const flags = command.Admin | command.NoScript | command.NoMulti
 	return []row{
-		{Spec: command.Spec{Name: "replconf", Arity: -3, Flags: flags, Summary: "Prepares SYNC for redis-cli --rdb."}, serve: replConf},
+		{Spec: command.Spec{Name: "replconf", Arity: -1, Flags: flags, Summary: "Prepares SYNC for redis-cli --rdb."}, serve: replConf},
 		{Spec: command.Spec{Name: "sync", Arity: 1, Flags: flags, Summary: "Sends a dump to redis-cli --rdb."}, serve: sendDump},
 	}
 }
 
 func replConf(c *conn, q command.Request, r *wire.Reply) error {
-	switch strings.ToLower(string(q.Args[0])) {
-	case "capa":
-	case "rdb-only":
-		c.session.WantsDump = string(q.Args[1]) == "1"
-	default:
-		return errNoReplicas
+	if len(q.Args)%2 != 0 {
+		return wire.ErrSyntax
+	}
+	for option := range slices.Chunk(q.Args, 2) {
+		switch strings.ToLower(string(option[0])) {
+		case "capa":
+		case "rdb-only":
+			c.session.WantsDump = string(option[1]) == "1"
+		default:
+			return errNoReplicas
+		}
 	}
 	r.OK()
 	return nil

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -15,9 +16,14 @@ import (
 func DescribeCommands(c *Client, _ command.Request, r *wire.Reply) error {
 	r.Array(len(c.Server.Catalog.Sorted))
 	for _, cmd := range c.Server.Catalog.Sorted {
-		cmd.Describe(r)
+		c.describeCommand(command.Request{Spec: cmd}, r)
 	}
 	return nil
+}
+
+func (c *Client) describeCommand(asked command.Request, r *wire.Reply) {
+	overlapping := !c.Standalone() && !c.Session.ClusterPort
+	asked.Describe(r, overlapping)
 }
 
 // CommandCommands returns the subcommands of COMMAND.
@@ -31,6 +37,7 @@ func CommandCommands() []Subcommand {
 		{"info", -2, commandDescribe},
 		{"docs", -2, commandDocs},
 		{"getkeys", -3, commandGetKeys},
+		{"getkeysandflags", -3, commandGetKeysAndFlags},
 	}
 }
 
@@ -79,10 +86,12 @@ func commandDescribe(c *Client, q command.Request, r *wire.Reply) error {
 	}
 	r.Array(len(asked))
 	for _, name := range asked {
-		if cmd := c.Server.Catalog.Find(name); cmd != nil {
-			cmd.Describe(r)
+		words := bytes.SplitN(name, []byte("|"), 2)
+		cmd := c.Server.Catalog.Find(words[0])
+		if cmd != nil && (len(words) == 1 || c.Server.Catalog.Has(cmd.Name+"|"+wire.Excerpt(words[1]))) {
+			c.describeCommand(command.Request{Spec: cmd, Args: words[1:]}, r)
 		} else {
-			r.NullArray()
+			r.Null()
 		}
 	}
 	return nil
@@ -108,22 +117,38 @@ func commandDocs(c *Client, q command.Request, r *wire.Reply) error {
 }
 
 func commandGetKeys(c *Client, q command.Request, r *wire.Reply) error {
-	asked := command.Request{Spec: c.Server.Catalog.Find(q.Args[1]), Args: q.Args[2:]}
+	asked, err := c.Server.requestWithKeys(q.Args[1:])
+	if err == nil {
+		r.Bulks(asked.AppendNamedKeys(nil))
+	}
+	return err
+}
+
+func commandGetKeysAndFlags(c *Client, q command.Request, r *wire.Reply) error {
+	asked, err := c.Server.requestWithKeys(q.Args[1:])
+	if err == nil {
+		asked.DescribeKeys(r)
+	}
+	return err
+}
+
+// requestWithKeys parses the command whose keys a client asks for.
+func (s *Server) requestWithKeys(args [][]byte) (command.Request, error) {
+	const errUnknown = wire.Error("ERR Invalid command specified")
+	asked := command.Request{Spec: s.Catalog.Find(args[0]), Args: args[1:]}
+	if asked.Spec == nil {
+		return asked, errUnknown
+	}
+	arity, exists := asked.FullArity()
 	switch {
-	case asked.Spec == nil:
-		return wire.Error("ERR Invalid command specified")
-	case !asked.HasKeys() || asked.Has(command.PubSub):
-		return wire.Error("ERR The command has no key arguments")
-	case !command.Fits(asked.Arity, 1+len(asked.Args)):
-		return wire.Error("ERR Invalid number of arguments specified for command")
+	case !exists:
+		return asked, errUnknown
+	case !asked.TakesKeys():
+		return asked, wire.Error("ERR The command has no key arguments")
+	case !command.Fits(arity, len(args)):
+		return asked, wire.Error("ERR Invalid number of arguments specified for command")
+	case len(asked.KeyArgs()) == 0 && !asked.Has(command.Script):
+		return asked, wire.Error("ERR Invalid arguments specified for command")
 	}
-	keys := asked.KeyArgs()
-	if len(keys) == 0 && !asked.Has(command.Script) {
-		return wire.Error("ERR Invalid arguments specified for command")
-	}
-	if destination, stores := asked.StoreOption(); stores {
-		keys = append(keys, destination)
-	}
-	r.Bulks(keys)
-	return nil
+	return asked, nil
 }

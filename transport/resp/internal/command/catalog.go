@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/usage"
@@ -87,7 +86,7 @@ func (c *Catalog) FullNames() (names []string) {
 			names = append(names, cmd.Name)
 		}
 		for _, sub := range cmd.Subcommands {
-			names = append(names, cmd.Name+"|"+sub)
+			names = append(names, cmd.Name+"|"+sub.Name)
 		}
 	}
 	return names
@@ -102,11 +101,27 @@ func (c *Catalog) RequestFor(fullName string) Request {
 // Has reports whether there is a command or subcommand with a full name.
 func (c *Catalog) Has(fullName string) bool {
 	q := c.RequestFor(fullName)
-	if q.Spec == nil || len(q.Args) == 0 {
-		return q.Spec != nil
+	if q.Spec == nil {
+		return false
 	}
-	sub := string(q.Args[0])
-	return slices.Contains(q.Subcommands, sub) || sub == "help" && q.Subcommands != nil
+	_, exists := q.FullArity()
+	return exists && (len(q.Args) == 0 || q.Subcommands != nil)
+}
+
+// FullArity returns the arity of a command, or of its subcommand if that exists.
+func (q Request) FullArity() (arity int, exists bool) {
+	switch {
+	case q.Subcommands == nil || q.isContainer():
+		return q.Arity, true
+	case q.isHelp():
+		return help.Arity, true
+	}
+	for _, sub := range q.Subcommands {
+		if is(q.Args[0], sub.Name) {
+			return sub.Arity, true
+		}
+	}
+	return 0, false
 }
 
 // Administers reports whether a command changes settings, users or functions. That takes effect at once, not with a commit.

@@ -105,6 +105,15 @@ func (q Request) StoreOption() (key []byte, found bool) {
 	return key, found
 }
 
+// AppendNamedKeys appends the results of KeyArgs and StoreOption to list.
+func (q Request) AppendNamedKeys(list [][]byte) [][]byte {
+	list = q.AppendKeyArgs(list)
+	if destination, stores := q.StoreOption(); stores {
+		list = append(list, destination)
+	}
+	return list
+}
+
 // AppendUsedKeys appends the keys in the arguments as the cluster names them. A script gets its keys without the prefix of its database.
 func (q Request) AppendUsedKeys(list [][]byte) [][]byte {
 	first := len(list)
