@@ -171,6 +171,8 @@ const (
 	typeSetListpack     = 20
 	typeStreamActive    = 21
 	typeHashValkey      = 22
+	typeHashEarly       = 22 // the release candidates of Redis 7.4 wrote this type and the next
+	typeHashEarlyLP     = 23
 	typeHashExpiring    = 24
 	typeHashExpiringLP  = 25
 	typeStreamProducers = 26
@@ -193,6 +195,9 @@ const (
 	opDatabase   = 254
 	opEnd        = 255
 )
+
+// fieldExpiryVersion is the first version of the format in which Redis has deadlines of fields.
+const fieldExpiryVersion = 12
 
 // valkeyVersion is the first version of the format that only Valkey has.
 const valkeyVersion = 80

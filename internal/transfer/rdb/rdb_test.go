@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"encoding/gob"
 	"errors"
 	"fmt"
@@ -124,6 +125,36 @@ func TestOldEncodings(t *testing.T) {
 	}
 }
 
+// earlyHashes have f=v with the deadline 1<<42, and g=w without one. Redis 8.8 reads the same from them.
+var earlyHashes = map[byte]string{
+	typeHashEarly:   "\x02" + "\x81\x00\x00\x04\x00\x00\x00\x00\x00\x01f\x01v" + "\x00\x01g\x01w",
+	typeHashEarlyLP: "\x1f\x1f\x00\x00\x00\x06\x00" + "\x81f\x02\x81v\x02\xf4\x00\x00\x00\x00\x00\x04\x00\x00\x09" + "\x81g\x02\x81w\x02\x00\x01\xff",
+}
+
+func earlyFile(code byte) []byte {
+	return fmt.Appendf(nil, "REDIS0012%c\x01k%s\xff%s", code, earlyHashes[code], make([]byte, 8))
+}
+
+func TestHashesOfTheReleaseCandidatesOfRedis74(t *testing.T) {
+	want := &Part{Type: Hash, Key: []byte("k"), Elements: []Element{
+		{Name: []byte("f"), Value: []byte("v"), Deadline: 1 << 42},
+		{Name: []byte("g"), Value: []byte("w")},
+	}}
+	for code, value := range earlyHashes {
+		keys, _, err := readAll(earlyFile(code))
+		if err != nil || !reflect.DeepEqual(keys, []*Part{want}) {
+			t.Errorf("a file with type %d: %v, or another key than %+v", code, err, want)
+		}
+		payload := fmt.Appendf(nil, "%c%s\x0c\x00", code, value)
+		payload = binary.LittleEndian.AppendUint64(payload, checksum(0, payload))
+		got := new(Part)
+		err = ReadPayload(payload, Part{Key: want.Key}, got.Join)
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("a payload of type %d: got %+v, %v; want %+v", code, got, err, want)
+		}
+	}
+}
+
 func TestNoCutAndNoDamageGoesUnnoticed(t *testing.T) {
 	file := fileOf(Redis, samples(4))
 	for i := range file {
@@ -159,6 +190,9 @@ func TestErrorsNameTheKeyAndTakeNoMemory(t *testing.T) {
 
 // FuzzRead checks that whatever is read can be written and read again.
 func FuzzRead(f *testing.F) {
+	for code := range earlyHashes {
+		f.Add(earlyFile(code))
+	}
 	for _, file := range oldEncodings {
 		f.Add(file)
 	}

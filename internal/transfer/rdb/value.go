@@ -49,7 +49,7 @@ func (d *decoder) value(code byte, head *Part) {
 		d.quicklist(code)
 	case typeStream, typeStreamCounted, typeStreamActive, typeStreamProducers, typeStreamNacks:
 		d.stream(code)
-	case typeHashValkey, typeHashExpiring, typeHashExpiringLP:
+	case typeHashEarly, typeHashEarlyLP, typeHashExpiring, typeHashExpiringLP:
 		d.expiringHash(code)
 	case typeModule, typeModuleEarly:
 		fail("its type %s is a module's, and Ringraft has no modules; convert or delete such keys at the source", moduleName(d.length()))
@@ -149,26 +149,38 @@ func (d *decoder) quicklist(code byte) {
 }
 
 func (d *decoder) expiringHash(code byte) {
-	if (code == typeHashValkey) != (d.version >= valkeyVersion) {
-		unknownType(code)
-	}
-	switch code {
-	case typeHashValkey:
+	switch {
+	case d.version >= valkeyVersion && code == typeHashValkey:
 		d.counted(Hash, func() Element { return Element{Name: d.string(), Value: d.string(), Deadline: max(d.signed(8), 0)} })
-	case typeHashExpiring:
+	case d.version >= valkeyVersion, d.version < fieldExpiryVersion && code < typeHashExpiring:
+		unknownType(code)
+	case code == typeHashEarly:
+		d.expiringFields(0)
+	case code == typeHashExpiring:
 		least := d.signed(8)
-		d.counted(Hash, func() Element {
-			deadline := int64(d.length())
-			if deadline != 0 {
-				deadline = max(deadline+least-1, 1)
-			}
-			return Element{Name: d.string(), Value: d.string(), Deadline: deadline}
-		})
+		d.expiringFields(least - 1)
+	case code == typeHashEarlyLP:
+		d.expiringListpack()
 	default:
 		d.next(8) // the least deadline
-		d.part.Type = Hash
-		for p := newListpack(d.string()); p.more(); {
-			d.add(Element{Name: p.text(), Value: p.text(), Deadline: max(p.integer(), 0)})
+		d.expiringListpack()
+	}
+}
+
+// expiringFields reads fields whose deadlines count from base.
+func (d *decoder) expiringFields(base int64) {
+	d.counted(Hash, func() Element {
+		deadline := int64(d.length())
+		if deadline != 0 {
+			deadline = max(base+deadline, 1)
 		}
+		return Element{Name: d.string(), Value: d.string(), Deadline: deadline}
+	})
+}
+
+func (d *decoder) expiringListpack() {
+	d.part.Type = Hash
+	for p := newListpack(d.string()); p.more(); {
+		d.add(Element{Name: p.text(), Value: p.text(), Deadline: max(p.integer(), 0)})
 	}
 }
