@@ -86,7 +86,7 @@ const (
 func refusedRows() []row {
 	return []row{
 		refuse("replicaof slaveof", "add a replica with `RINGRAFT_JOIN`, or copy from a Redis with `ringraft migrate follow`", "no one", ""),
-		refuse("cluster-enabled", "form a cluster with `RINGRAFT_INIT`, and set `RINGRAFT_RESP_MODE=cluster`", "no"),
+		refuse("cluster-enabled", "form a cluster with `RINGRAFT_INIT`, and open the port for Redis Cluster clients with `RINGRAFT_RESP_CLUSTER=HOST:7000-7015`", "no"),
 		refuse("sentinel", "set `RINGRAFT_SENTINEL` on the nodes, which then answer as Sentinels"),
 		refuse("loadmodule", "remove it if no client uses the module, which `ringraft migrate check` shows"),
 		refuse("tls-cluster tls-replication", "remove it, and set `RINGRAFT_CERTS` for TLS between nodes", "no"),
