@@ -88,8 +88,16 @@ func checkChartValues(t *testing.T) {
 		}, []string{"subPath", "WARNING", "RINGRAFT_ARCHIVE", "envFrom", "NetworkPolicy", "cert-manager", "memory: 2Gi", "7000", "RINGRAFT_SLOTS"}},
 		"the cluster port": {
 			"{redisCluster: {enabled: true}, networkPolicy: {enabled: true}}",
-			[]string{`RESP_CLUSTER, value: "0.0.0.0:7000"`, "containerPort: 7000", "targetPort: redis-cluster", "{port: 7000}"}, []string{"RINGRAFT_SLOTS", "WARNING"},
+			[]string{`RESP_CLUSTER, value: "0.0.0.0:7000"`, "containerPort: 7000", "targetPort: redis-cluster", "{port: 7000}"}, []string{"RINGRAFT_SLOTS", "WARNING", "7001"},
 		},
+		"a range of cluster ports": {
+			"{redisCluster: {enabled: true, ports: 3}, networkPolicy: {enabled: true}}",
+			[]string{
+				`RESP_CLUSTER, value: "0.0.0.0:7000-7002"`, "{name: redis-cluster, containerPort: 7000}", "{name: cluster-7002, containerPort: 7002}",
+				"targetPort: redis-cluster", "{port: 7000}, {port: 7001}, {port: 7002}]", "ports 7000-7002 of each pod",
+			}, []string{"7003", "WARNING"},
+		},
+		"the cluster port of 1.3.0, reused": {"redisCluster: {enabled: true, ports: null}", []string{`RESP_CLUSTER, value: "0.0.0.0:7000"`}, []string{"7001"}},
 		"a witness": {
 			"{nodes: 2, initialNodes: 2, witness: {enabled: true}, certs: {certManager: {enabled: true}}}",
 			[]string{"name: ringraft-witness\n", ",ringraft-witness-0=ringraft-witness-0.ringraft-nodes.default.svc:7411", "ringraft:///node/ringraft-witness-0", "path: ringraft-witness-0/tls.key"},
@@ -212,6 +220,8 @@ func checkWrongChartValues(t *testing.T) {
 		"environment: [{name: A, value: b}]":                                          "environment",
 		"archive: {restore: true}":                                                    "archive.location",
 		"{nodes: 1, initialNodes: 1, witness: {enabled: true}}":                       "two nodes",
+		"redisCluster: {enabled: true, ports: 402}":                                   "the limit is",
+		"redisCluster: {enabled: true, ports: 7000-7015}":                             "ports",
 		"memoryCopies: 1":                    "memoryCopies",
 		"password: hunter2":                  "password",
 		`insecure: "false"`:                  "insecure",

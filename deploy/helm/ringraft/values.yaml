@@ -71,6 +71,9 @@ sentinel:
 # Port 7000, which sends Redis Cluster clients to the leader of each key.
 redisCluster:
   enabled: false
+  # How many ports, from 7000 on. With more than 1, each replica of a group gets its own, and clients can read from followers.
+  # A node needs one for each group that it holds. Choose 16 for a new cluster.
+  ports: 1
 
 storage:
   size: "" # five times the memory limit; an upgrade keeps what the release has

@@ -170,9 +170,19 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{- if $enabled }}{{ include "text" ($values.name | default "mymaster") }}{{ end }}
 {{- end }}
 
-{{- /* Not empty if the nodes have the port for Redis Cluster clients. */}}
+{{- /* The number of ports for Redis Cluster clients. Empty if the nodes have none. */}}
 {{- define "redisCluster" -}}
-{{- if and (kindIs "map" .Values.redisCluster) (eq (toString .Values.redisCluster.enabled) "true") }}true{{ end }}
+{{- if and (kindIs "map" .Values.redisCluster) (eq (toString .Values.redisCluster.enabled) "true") }}
+{{- $count := .Values.redisCluster.ports | default 1 | int }}
+{{- if gt $count 401 }}{{ fail (printf "redisCluster.ports is %d; the limit is 401, since port 7401 is in use" $count) }}{{ end }}
+{{- $count }}
+{{- end }}
+{{- end }}
+
+{{- /* These ports: 7000, or a range such as 7000-7015. */}}
+{{- define "redisClusterPorts" -}}
+{{- $count := include "redisCluster" . | int -}}
+7000{{ if gt $count 1 }}-{{ add 6999 $count }}{{ end }}
 {{- end }}
 
 {{- /* The names of values that no template reads, with commas. Helm hides values.yaml from templates, so this repeats its names. */}}
@@ -181,7 +191,7 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
   "image" "repository tag pullPolicy pullSecrets"
   "certs" "secret certManager"
   "sentinel" "enabled name"
-  "redisCluster" "enabled"
+  "redisCluster" "enabled ports"
   "storage" "size className"
   "zones" "label"
   "serviceMonitor" "enabled labels endpoint" }}

@@ -19,8 +19,9 @@ spec:
         - podSelector:
             matchLabels: {{- include "recoverySelector" . | nindent 14 }}
       ports: [{port: 7401}]
+    {{- /* Some network plugins ignore endPort, so each port of a range is listed. */}}
     - from: {{ .Values.networkPolicy.clients | default $namespace | toJson }}
-      ports: [{port: 6379}, {port: 26379}, {port: 7401}, {port: 7431}{{ if include "redisCluster" . }}, {port: 7000}{{ end }}]
+      ports: [{port: 6379}, {port: 26379}, {port: 7401}, {port: 7431}{{ range until (include "redisCluster" . | int) }}, {port: {{ add 7000 . }}}{{ end }}]
     - from: {{ .Values.networkPolicy.monitoring | default $namespace | toJson }}
       ports: [{port: 7441}]
 {{- end }}

@@ -14,6 +14,7 @@ spec:
     - {name: sentinel, port: 26379, targetPort: sentinel}
     {{- end }}
     {{- if include "redisCluster" . }}
+    {{- /* Only the seed. Clients reach the ports of a range by the names of the nodes. */}}
     - {name: redis-cluster, port: 7000, targetPort: redis-cluster}
     {{- end }}
     - {name: http, port: 7431, targetPort: http}

@@ -161,7 +161,7 @@ spec:
             {{- $_ := set $env "RINGRAFT_SENTINEL_NAME" . }}
             {{- end }}
             {{- if include "redisCluster" . }}
-            {{- $_ := set $env "RINGRAFT_RESP_CLUSTER" "0.0.0.0:7000" }}
+            {{- $_ := set $env "RINGRAFT_RESP_CLUSTER" (printf "0.0.0.0:%s" (include "redisClusterPorts" .)) }}
             {{- end }}
             {{- with .Values.memoryCopies }}{{ $_ := set $env "RINGRAFT_MEMORY_COPIES" . }}{{ end }}
             {{- with .Values.slots }}{{ $_ := set $env "RINGRAFT_SLOTS" . }}{{ end }}
@@ -217,8 +217,8 @@ spec:
             - {name: sentinel, containerPort: 26379}
             {{- end }}
             {{- if not $witness }}
-            {{- if include "redisCluster" . }}
-            - {name: redis-cluster, containerPort: 7000}
+            {{- range until (include "redisCluster" . | int) }}
+            - {name: {{ if . }}cluster-{{ add 7000 . }}{{ else }}redis-cluster{{ end }}, containerPort: {{ add 7000 . }}}
             {{- end }}
             - {name: http, containerPort: 7431}
             {{- end }}
