@@ -18,6 +18,7 @@ import (
 )
 
 // redis-cli --rdb asks for a dump as a replica would. A real replica is refused, since no commands would follow the dump.
+// redis-cli --cluster backup sends SYNC alone, while a replica begins with REPLCONF.
 
 const errNoReplicas = wire.Error("ERR Ringraft feeds no Redis replicas. Use redis-cli --rdb (6.2 or later) for a dump, or ringraft migrate back")
 
@@ -30,6 +31,7 @@ func syncCommands() []row {
 }
 
 func replConf(c *conn, q command.Request, r *wire.Reply) error {
+	c.session.Negotiated = true
 	if len(q.Args)%2 != 0 {
 		return wire.ErrSyntax
 	}
@@ -48,7 +50,8 @@ func replConf(c *conn, q command.Request, r *wire.Reply) error {
 
 // sendDump sends the dump between two copies of a random mark, and ends the connection. After a failure, the second one is missing.
 func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
-	if !c.session.WantsDump {
+	isClusterBackup := c.session.ClusterPort && !c.session.Negotiated
+	if !c.session.WantsDump && !isClusterBackup {
 		return errNoReplicas
 	}
 	cluster := client.Within(c.server.cfg.Cluster, new(caller.Seen), c.session.User())

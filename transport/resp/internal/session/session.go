@@ -51,6 +51,7 @@ type Session struct {
 	ReadOnly   bool             // after READONLY
 	Tracking   *tracking.Client // nil: CLIENT TRACKING is off
 	Closing    bool             // no further command is read
+	Negotiated bool             // after any REPLCONF
 	WantsDump  bool             // after REPLCONF rdb-only
 
 	readMode    op.Level // the level that the client has chosen
