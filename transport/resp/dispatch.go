@@ -153,6 +153,9 @@ func (c *conn) accept(cmd *command.Spec, args [][]byte, at *arrival) (q command.
 		Spec: cmd, Args: args[1:], DB: c.session.DB(), MaxValue: int64(m.Settings.MaxValueBytes), Features: m.FeatureLevel, Begun: at.uptime,
 		Databases: m.Settings.NumDatabases(),
 	}
+	if c.session.ClusterPort && cmd.Has(command.Script) {
+		q.Cluster = c.router.newScriptRules()
+	}
 	if err := c.admit(q, args); err != nil {
 		c.refuse(q, err)
 		return q, false

@@ -113,6 +113,8 @@ func (all ports) conns() (list []*conn) {
 	return list
 }
 
+func (p *port) inRange() bool { return p.defaults.ClusterPort && len(p.server.cluster) > 1 }
+
 func (p *port) name() topology.Port {
 	return topology.Port{Node: p.server.cfg.Node.ID(), Cluster: p.defaults.ClusterPort, Index: p.defaults.PortIndex}
 }

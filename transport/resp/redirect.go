@@ -1,12 +1,10 @@
 package resp
 
 import (
-	"slices"
+	"errors"
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/internal/redis/keyslot"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
 	"github.com/ringraft/ringraft/transport/resp/internal/topology"
@@ -16,13 +14,8 @@ import (
 // At the cluster port, a command for another node's slot gets MOVED. Clients cannot repeat half of a pipeline or transaction. So commands
 // that arrive together are judged by one view, and a transaction that has begun here also ends here, by forwarding if its leader moves.
 
-const (
-	errCrossSlot = wire.Error("CROSSSLOT Keys in request don't hash to the same slot")
-
-	noSlot = keyslot.Count
-	// viewLife bounds the use of one view by a client that never pauses.
-	viewLife = time.Second
-)
+// viewLife bounds the use of one view by a client that never pauses.
+const viewLife = time.Second
 
 // router checks the slots of one connection's commands. Only the reading goroutine uses it.
 type router struct {
@@ -31,8 +24,8 @@ type router struct {
 
 	view      *topology.View // of the commands that have arrived together, or nil
 	viewTime  time.Duration  // see command.Request.Begun
-	watched   uint16         // the slot of the open transaction's last WATCH, or noSlot
-	queued    uint16         // that of its last queued command, or noSlot
+	watched   uint16         // the slot of the open transaction's last WATCH, or command.NoSlot
+	queued    uint16         // that of its last queued command, or command.NoSlot
 	pipelined bool           // the next command has arrived with the one before it
 }
 
@@ -46,14 +39,14 @@ func (r *router) route(q command.Request, more bool) error {
 	pipelined := r.pipelined || more
 	r.noteInput(more)
 	if !r.session.InTransaction() {
-		r.watched = noSlot
-		r.queued = noSlot
+		r.watched = command.NoSlot
+		r.queued = command.NoSlot
 	}
-	if err := checkDatabase(q); err != nil {
+	if err := q.CheckDatabase0(); err != nil {
 		return err
 	}
-	slot, err := slotOf(q)
-	if err != nil || slot == noSlot || slot == r.watched || slot == r.queued {
+	slot, err := q.Slot()
+	if err != nil || slot == command.NoSlot || slot == r.watched || slot == r.queued {
 		return err
 	}
 	if q.Name == "ssubscribe" && !(pipelined && r.failsOnRedirectedPipelines()) {
@@ -63,7 +56,16 @@ func (r *router) route(q command.Request, more bool) error {
 		r.noteAccepted(q, slot)
 		return nil
 	}
+	if q.Has(command.Script) && r.session.ReadOnly && !r.session.InMulti() { // only its run shows whether it writes
+		q.Cluster.Moved, _ = errors.AsType[wire.Error](view.Redirect(slot, false))
+		return view.Redirect(slot, true)
+	}
 	return view.Redirect(slot, r.followerMayRun(q))
+}
+
+// newScriptRules returns the rules of one script, which route completes. Programs may rely on a single port to let scripts use any slot.
+func (r *router) newScriptRules() *command.ClusterRules {
+	return &command.ClusterRules{ChecksSlots: r.port.inRange()}
 }
 
 func (r *router) noteAccepted(q command.Request, slot uint16) {
@@ -111,72 +113,19 @@ func (r *router) routeBlocked(key []byte) (changed <-chan struct{}, err error) {
 		return nil, nil
 	}
 	view := r.port.view()
-	return view.Roster.Changed, view.Redirect(slotOfKey(key), r.session.ReadOnly)
-}
-
-// slotOfKey returns Redis's slot for the name of a key.
-func slotOfKey(key []byte) uint16 {
-	_, name := database.Split(key)
-	return keyslot.Of(name)
-}
-
-// slotOf returns the slot of a command's keys or shard channels, or noSlot.
-func slotOf(q command.Request) (uint16, error) {
-	var keys [][]byte
-	switch q.Name {
-	case "spublish":
-		keys = q.Args[:1]
-	case "ssubscribe":
-		keys = q.Args
-	default:
-		keys = q.AppendKeyArgs(make([][]byte, 0, 8))
-		if destination, stores := q.StoreOption(); stores {
-			keys = append(keys, destination)
-		}
-	}
-	if len(keys) == 0 {
-		return noSlot, nil
-	}
-	slot := slotOfKey(keys[0])
-	for _, key := range keys[1:] {
-		if slotOfKey(key) != slot {
-			return noSlot, errCrossSlot
-		}
-	}
-	return slot, nil
+	return view.Roster.Changed, view.Redirect(command.SlotOfKey(key), r.session.ReadOnly)
 }
 
 // checkOneSlot refuses a transaction over several slots.
 func checkOneSlot(commands []command.Request) error {
-	common := uint16(noSlot)
+	common := uint16(command.NoSlot)
 	for _, q := range commands {
-		slot, _ := slotOf(q) // it has passed route
-		if common == noSlot {
+		slot, _ := q.Slot() // it has passed route
+		if common == command.NoSlot {
 			common = slot
 		}
-		if slot != noSlot && slot != common {
-			return errCrossSlot
-		}
-	}
-	return nil
-}
-
-// checkDatabase refuses the commands that use other databases. A database is a prefix of its keys, so these would have other slots.
-func checkDatabase(q command.Request) error {
-	isOtherDatabase := func(arg []byte) bool {
-		db, err := q.ParseDB(arg)
-		return err == nil && db != 0
-	}
-	switch q.Name {
-	case "select":
-		if isOtherDatabase(q.Args[0]) {
-			return wire.Error("ERR SELECT is not allowed in cluster mode")
-		}
-	case "move":
-		return wire.Error("ERR MOVE is not allowed in cluster mode")
-	case "copy":
-		if slices.ContainsFunc(q.Args[2:], isOtherDatabase) {
-			return wire.Error("ERR DB index is out of range")
+		if slot != command.NoSlot && slot != common {
+			return command.ErrCrossSlot
 		}
 	}
 	return nil

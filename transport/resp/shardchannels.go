@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 )
 
@@ -42,7 +43,7 @@ func (c *conn) releaseSubscriptions() {
 
 // noteShardChannel follows a subscription, which an older view may have admitted.
 func (s *subscriptions) noteShardChannel(name []byte) {
-	if s.checked != nil && s.checked.RedirectSubscriber(slotOfKey(name)) != nil {
+	if s.checked != nil && s.checked.RedirectSubscriber(command.SlotOfKey(name)) != nil {
 		s.checked = nil
 	}
 }
@@ -64,7 +65,7 @@ func (c *conn) endMovedChannelsLocked() {
 	s.checked = view
 	var moved []string
 	for name := range s.names[kind] {
-		if view.RedirectSubscriber(slotOfKey([]byte(name))) != nil {
+		if view.RedirectSubscriber(command.SlotOfKey([]byte(name))) != nil {
 			moved = append(moved, name)
 		}
 	}

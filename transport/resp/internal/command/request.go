@@ -60,6 +60,8 @@ type Request struct {
 	Databases int    // as in op.Limits
 
 	Begun time.Duration // when it was read, as time since the server's start
+
+	Cluster *ClusterRules // of a script at a cluster port; otherwise nil
 }
 
 // Key returns the key of a command with one key.

@@ -43,7 +43,8 @@ func evalBy(find func(Client, context.Context, string) (*script.Script, error)) 
 		if s.AllowOOM {
 			t.scriptOverdraft = op.SmallOverdraft
 		}
-		return t.runScript(q.DB, s.ReadOnly || q.Has(ReadOnly), r, func(host script.Host) (script.Value, error) {
+		flags := scriptFlags{readOnly: s.ReadOnly || q.Has(ReadOnly), noCluster: s.NoCluster, oneSlot: s.OneSlot}
+		return t.runScript(q, flags, r, func(host script.Host) (script.Value, error) {
 			return t.client.Pool().Run(t.Context(), s, in, host)
 		})
 	}
@@ -72,16 +73,28 @@ func runCallFunction(t *Tx, q Request, r *wire.Reply) error {
 	if slices.Contains(f.Flags, "allow-oom") {
 		t.scriptOverdraft = op.SmallOverdraft
 	}
-	return t.runScript(q.DB, f.ReadOnly(), r, func(host script.Host) (script.Value, error) {
+	flags := scriptFlags{
+		readOnly:  f.ReadOnly(),
+		noCluster: slices.Contains(f.Flags, "no-cluster"),
+		oneSlot:   !slices.Contains(f.Flags, "allow-cross-slot-keys"),
+	}
+	return t.runScript(q, flags, r, func(host script.Host) (script.Value, error) {
 		return t.client.Pool().Call(t.Context(), lib, f.Name, in, host)
 	})
 }
 
+// scriptFlags are the limits that a script or function has declared, see script.Script.
+type scriptFlags struct{ readOnly, noCluster, oneSlot bool }
+
 // runScript keeps the earlier changes of a script that raises an error, as Redis does. If the script hits a limit, nothing remains.
-func (t *Tx) runScript(db DB, readOnly bool, r *wire.Reply, run func(script.Host) (script.Value, error)) error {
-	host := &scriptHost{Tx: t, db: db, readOnly: readOnly, reply: t.client.NewReply(2)}
-	defer host.reply.Memory.Set(0)
+func (t *Tx) runScript(q Request, flags scriptFlags, r *wire.Reply, run func(script.Host) (script.Value, error)) error {
 	defer func() { t.scriptOverdraft = op.NoOverdraft }()
+	guard, err := newClusterGuard(q, flags)
+	if err != nil {
+		return err
+	}
+	host := &scriptHost{Tx: t, db: q.DB, readOnly: flags.readOnly, guard: guard, reply: t.client.NewReply(2)}
+	defer host.reply.Memory.Set(0)
 	before := t.Savepoint()
 	answer, err := run(host)
 	switch {
@@ -89,6 +102,8 @@ func (t *Tx) runScript(db DB, readOnly bool, r *wire.Reply, run func(script.Host
 		return wire.ErrorOf(t.Err())
 	case t.Context().Err() != nil && !errors.Is(err, script.ErrBusy):
 		return wire.ErrLate
+	case host.redirected:
+		return q.Cluster.Moved
 	case errors.Is(err, script.ErrBusy), errors.Is(err, access.ErrLimit):
 		t.Rollback(before)
 		t.unable = wire.OverLimit(err)
@@ -125,6 +140,9 @@ type scriptHost struct {
 	readOnly bool
 	shown    int        // bytes of lines for MONITOR
 	reply    wire.Reply // to the last command. The script has copied it before it calls the next one
+
+	guard      clusterGuard
+	redirected bool // the script has ended before its first write
 }
 
 func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
@@ -145,7 +163,16 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 		r.Fail(string(q.Forbidden(h.client.User())))
 	case h.readOnly && cmd.Has(Write|MayReplicate):
 		r.Fail("ERR Write commands are not allowed from read-only scripts.")
+	case h.guard.redirects(cmd):
+		h.redirected = true
+		return nil, h.guard.rules.Moved
+	case cmd.Name == "readonly", cmd.Name == "readwrite": // they do not outlast the script, which can read any key
+		r.OK()
 	default:
+		if err := h.guard.admit(q); err != nil {
+			r.Fail(err.Error())
+			break
+		}
 		h.show(cmd, args)
 		q.Enter()
 		if err := q.CheckKeys(h.client.User()); err != nil {

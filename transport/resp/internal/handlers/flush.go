@@ -33,7 +33,7 @@ func Flush(c *Client, q command.Request, r *wire.Reply) error {
 		return err
 	}
 	if covered.view != nil && !covered.view.Role().IsMaster {
-		return wire.Error("READONLY You can't write against a read only replica.")
+		return wire.LimitError("READONLY You can't write against a read only replica.") // a transaction must not go on without it
 	}
 	defer func(level op.Level) { c.session.Options.Level = level }(c.session.Options.Level)
 	c.session.Options.Level = op.Linearizable // a replica that lags would hide keys

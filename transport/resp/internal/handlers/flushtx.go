@@ -47,7 +47,7 @@ func (f *flusher) removeAllIn(tx *exec.Tx) error {
 		}
 		return nil
 	}
-	if err := remove(tx.WrittenKeys()); err != nil {
+	if err := remove(f.scope.filter(tx.WrittenKeys())); err != nil {
 		return err
 	}
 	for range maxFlushPasses {

@@ -11,13 +11,14 @@ import (
 
 // ownWrites corrects a list of committed keys by the writes of the command's own transaction or script.
 type ownWrites struct {
-	tx   *exec.Tx // nil: there are none
-	db   command.DB
-	user *access.User
+	tx    *exec.Tx // nil: there are none
+	db    command.DB
+	user  *access.User
+	scope scope
 }
 
-func (c *Client) ownWrites(db command.DB) ownWrites {
-	return ownWrites{tx: c.pipeline.Tx(), db: db, user: c.session.User()}
+func (c *Client) ownWrites(db command.DB, covered scope) ownWrites {
+	return ownWrites{tx: c.pipeline.Tx(), db: db, user: c.session.User(), scope: covered}
 }
 
 // split divides keys into those that the transaction has not written, and those that it has left with a type. kind "" is any type.
@@ -49,7 +50,7 @@ func (w ownWrites) created() [][]byte {
 		return nil
 	}
 	created, _ := w.tx.KeyChanges()
-	return slices.DeleteFunc(created, func(key []byte) bool { return !w.user.Reads(key) })
+	return slices.DeleteFunc(w.scope.filter(created), func(key []byte) bool { return !w.user.Reads(key) })
 }
 
 // growth returns by how many keys the database has grown.
@@ -58,5 +59,5 @@ func (w ownWrites) growth() int64 {
 		return 0
 	}
 	created, removed := w.tx.KeyChanges()
-	return int64(len(w.db.Names(created)) - len(w.db.Names(removed)))
+	return int64(len(w.db.Names(w.scope.filter(created))) - len(w.db.Names(w.scope.filter(removed))))
 }

@@ -73,11 +73,10 @@ func Scan(c *Client, q command.Request, r *wire.Reply) error {
 	defer cancel()
 	wanted := c.gather()
 	defer wanted.Memory.Set(0)
-	scanner, err := newScanner(c, q.DB)
+	scanner, own, err := newScanner(c, q.DB)
 	if err != nil {
 		return err
 	}
-	own := c.ownWrites(q.DB)
 	add := func(keys [][]byte) (err error) {
 		keys, written := own.split(keys, o.kind)
 		if o.kind != "" {
@@ -106,7 +105,7 @@ func Scan(c *Client, q command.Request, r *wire.Reply) error {
 func Keys(c *Client, q command.Request, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
-	scanner, err := newScanner(c, q.DB)
+	scanner, own, err := newScanner(c, q.DB)
 	if err != nil {
 		return err
 	}
@@ -114,7 +113,6 @@ func Keys(c *Client, q command.Request, r *wire.Reply) error {
 	wanted := c.gather()
 	defer wanted.Memory.Set(0)
 	if !pattern.Never {
-		own := c.ownWrites(q.DB)
 		wanted.Add(q.DB.Names(own.created()), pattern.Match)
 		if err := scanner.Each(ctx, q.DB.Under(glob.LiteralPrefix(q.Args[0])), func(keys [][]byte) error {
 			wanted.Add(q.DB.Names(own.remaining(keys)), pattern.Match)
@@ -135,11 +133,10 @@ func RandomKey(c *Client, q command.Request, r *wire.Reply) error {
 	const choice = 64
 	ctx, cancel := c.limited()
 	defer cancel()
-	scanner, err := newScanner(c, q.DB)
+	scanner, own, err := newScanner(c, q.DB)
 	if err != nil {
 		return err
 	}
-	own := c.ownWrites(q.DB)
 	for _, at := range []keyspace.Cursor{keyspace.StartOf(uint16(rand.N(op.Slots))), 0} {
 		for {
 			keys, next, err := scanner.Page(ctx, q.DB.Prefix(), at, choice)
@@ -165,19 +162,19 @@ func RandomKey(c *Client, q command.Request, r *wire.Reply) error {
 
 // DBSize is DBSIZE.
 func DBSize(c *Client, q command.Request, r *wire.Reply) error {
-	n, err := c.countNames(q.DB)
-	r.Integer(max(n+c.ownWrites(q.DB).growth(), 0))
+	covered, err := c.server.scopeOf(c.session)
+	if err != nil {
+		return err
+	}
+	n, err := c.countNames(q.DB, covered)
+	r.Integer(max(n+c.ownWrites(q.DB, covered).growth(), 0))
 	return err
 }
 
 // countNames returns the number of keys in the database.
-func (c *Client) countNames(db command.DB) (n int64, err error) {
+func (c *Client) countNames(db command.DB, covered scope) (n int64, err error) {
 	ctx, cancel := c.limited()
 	defer cancel()
-	covered, err := c.server.scopeOf(c.session)
-	if err != nil {
-		return 0, err
-	}
 	counts, err := covered.count(ctx, int(db))
 	if err != nil {
 		return 0, err
@@ -238,9 +235,13 @@ func visitSlot(c *Client, slot uint16, limit int64, visit func(name []byte)) err
 	if v.Map.Hash == op.RedisHash {
 		scanner.Restrict(func(native uint16) bool { return native == slot/topology.PerSlot })
 	}
+	own := c.ownWrites(0, scope{})
 	for at := keyspace.Cursor(0); ; {
 		keys, next, err := scanner.Page(ctx, nil, at, op.MaxKeys)
-		for _, name := range command.DB(0).Names(keys) {
+		if next == 0 {
+			keys = append(keys, own.created()...)
+		}
+		for _, name := range command.DB(0).Names(own.remaining(keys)) {
 			if limit > 0 && keyslot.Of(name) == slot {
 				visit(name)
 				limit--

@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
@@ -32,6 +33,14 @@ func (s *Server) scopeOf(client *session.Session) (covered scope, err error) {
 
 func (s scope) has(slot uint16) bool { return s.view == nil || s.view.Owns(slot) }
 
+// filter removes the keys of other masters. A transaction or script can have written some.
+func (s scope) filter(keys [][]byte) [][]byte {
+	if s.view == nil {
+		return keys
+	}
+	return slices.DeleteFunc(keys, func(key []byte) bool { return !s.has(s.view.Map.SlotOf(key)) })
+}
+
 func (s scope) groups() []uint64 {
 	if s.view == nil {
 		return topology.GroupsWithSlots(s.server.cfg.Cluster.Map())
@@ -47,15 +56,15 @@ func (s scope) newScanner(opts caller.Options) *keyspace.Scanner {
 	return scanner
 }
 
-// newScanner returns a scanner for one command on a database.
-func newScanner(c *Client, db command.DB) (*keyspace.Scanner, error) {
+// newScanner returns a scanner for one command on a database, and the corrections of its results.
+func newScanner(c *Client, db command.DB) (*keyspace.Scanner, ownWrites, error) {
 	covered, err := c.server.scopeOf(c.session)
 	if err != nil {
-		return nil, err
+		return nil, ownWrites{}, err
 	}
 	scanner := covered.newScanner(c.session.Options)
 	scanner.Database0 = db == 0
-	return scanner, nil
+	return scanner, c.ownWrites(db, covered), nil
 }
 
 // count counts the keys for DBSIZE, and fails if a read of some group would. At the cluster port, it first reads from each group, so that

@@ -48,6 +48,8 @@ type forwardedCommand struct {
 	Name string     `codec:"name"`
 	Args [][]byte   `codec:"args"`
 	DB   command.DB `codec:"db,omitempty"`
+
+	Cluster *command.ClusterRules `codec:"cluster,omitempty"`
 }
 
 // jobAnswer has the results of the first units. The other units have had no effect, unless the outcome is unknown.
@@ -74,7 +76,7 @@ func forwardedUnitOf(u *unit) forwardedUnit {
 		f.Watches = u.transaction.ExportWatches()
 	}
 	for q := range u.commands {
-		f.Commands = append(f.Commands, forwardedCommand{q.Name, q.Args, q.DB})
+		f.Commands = append(f.Commands, forwardedCommand{q.Name, q.Args, q.DB, q.Cluster})
 	}
 	return f
 }
@@ -93,6 +95,7 @@ func (f *Front) unitOf(forwarded forwardedUnit) (u *unit, ok bool) {
 			return nil, false
 		}
 		requests[i] = command.Request{Spec: spec, Args: c.Args, DB: c.DB, MaxValue: m.Settings.MaxValueBytes, Features: m.FeatureLevel, Databases: m.Settings.NumDatabases()}
+		requests[i].Cluster = c.Cluster
 		u.flags |= spec.Flags
 	}
 	switch {

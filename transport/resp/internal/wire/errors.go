@@ -16,7 +16,8 @@ type Error string
 
 func (f Error) Error() string { return string(f) }
 
-// LimitError is the failure of a command that exceeds a limit which Redis does not have.
+// LimitError is the failure of a command that exceeds a limit which Redis does not have, or that Redis refuses before EXEC. It ends a
+// transaction.
 type LimitError string
 
 func (o LimitError) Error() string { return string(o) }
