@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -11,16 +12,14 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/suite"
 )
 
-// python is the interpreter that has Debian's python3-redis.
-const python = "/usr/bin/python3"
-
 // TestRedisClientInPython uses three nodes through redis-py: strings, pipelines,
 // transactions, and its mode for clusters.
 func TestRedisClientInPython(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	if err := exec.Command(python, "-c", "import redis.cluster").Run(); err != nil {
-		t.Skipf("there is no redis-py; Debian's python3-redis has it: %v", err)
+	python := os.Getenv("RINGRAFT_PYTHON")
+	if python == "" {
+		t.Skip("needs redis-py: set RINGRAFT_PYTHON=$(.ci/venv)")
 	}
 	c := livecluster.Start(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), suite.Timeout)

@@ -191,6 +191,7 @@ func redsyncWork(until context.Context, address string, j *job) error {
 			return err
 		}
 		j.report("done")
+		<-time.After(writerPause)
 	}
 	_, err := held.Unlock()
 	return err

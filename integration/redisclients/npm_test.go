@@ -2,6 +2,8 @@ package redisclients
 
 import (
 	"context"
+	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -19,13 +21,39 @@ var packages = sync.OnceValues(func() (dir string, err error) {
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "libraries", "npm"))); err != nil {
 		return "", err
 	}
+	modules, err := cachedModules(dir)
+	if err != nil {
+		return "", err
+	}
+	return dir, os.Symlink(modules, filepath.Join(dir, "node_modules"))
+})
+
+// cachedModules returns a directory node_modules for the lock file of a project.
+func cachedModules(project string) (string, error) {
+	lock, lockErr := os.ReadFile(filepath.Join(project, "package-lock.json"))
+	cache, cacheErr := os.UserCacheDir()
+	if err := errors.Join(lockErr, cacheErr); err != nil {
+		return "", err
+	}
+	dir := filepath.Join(cache, "ringraft", fmt.Sprintf("npm-%.6x", sha256.Sum256(lock)))
+	modules := filepath.Join(dir, "node_modules")
+	if _, err := os.Stat(modules); err == nil {
+		return modules, nil
+	}
 	install := exec.Command("npm", "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts")
-	install.Dir = dir
+	install.Dir = fmt.Sprint(dir, "-", os.Getpid())
+	defer os.RemoveAll(install.Dir)
+	if err := os.CopyFS(install.Dir, os.DirFS(project)); err != nil {
+		return "", err
+	}
 	if out, err := install.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("npm ci: %w\n%s", err, out)
 	}
-	return dir, nil
-})
+	if err := os.Rename(install.Dir, dir); err != nil && !os.IsExist(err) { // another test may have been faster
+		return "", err
+	}
+	return modules, nil
+}
 
 func installNodeJS() error {
 	if _, err := exec.LookPath("npm"); err != nil {

@@ -80,7 +80,8 @@ func (way access) masterAddress(ctx context.Context) (string, error) {
 // failOver asks a Sentinel for another master, and waits for that.
 func (way access) failOver(t *testing.T, members []*fleetNode, admin login) {
 	former := way.master(t, members)
-	c := open(t, redis.NewSentinelClient(&redis.Options{Addr: way.addresses[0], Password: admin.password, TLSConfig: way.login.tls}))
+	c := redis.NewSentinelClient(&redis.Options{Addr: way.addresses[0], Password: admin.password, TLSConfig: way.login.tls})
+	defer c.Close()
 	eventually(t, "a failover begins", func() error { return c.Failover(t.Context(), "mymaster").Err() })
 	eventually(t, "another node is the master", func() error {
 		if way.master(t, members) == former {
@@ -93,7 +94,7 @@ func (way access) failOver(t *testing.T, members []*fleetNode, admin login) {
 // publishNews sends each number once. The clients cannot do that: their retries would look like duplicates of the server.
 func publishNews(t *testing.T, way access, next func() int) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
-	c := open(t, way.connect(2*time.Second))
+	c := way.connect(2 * time.Second)
 	var publishers sync.WaitGroup
 	begin := func(channel string, publish func(context.Context, string, any) *redis.IntCmd) {
 		publishers.Go(func() {
@@ -112,5 +113,6 @@ func publishNews(t *testing.T, way access, next func() int) (stop func()) {
 	return func() {
 		cancel()
 		publishers.Wait()
+		c.Close()
 	}
 }

@@ -34,9 +34,9 @@ func goRedisClusterWork(until context.Context, addresses string, j *job) error {
 		defer c.Close()
 		loops.Go(func() { c.repeat(until, "writes", c.write) })
 		loops.Go(func() { c.repeat(until, "batches", c.writeBatch) })
-		loops.Go(func() { c.listen(until, "messages", c.Subscribe(until, newsChannel)) })
+		loops.Go(func() { c.listen(until) })
 		for _, channel := range shardChannels {
-			loops.Go(func() { c.listen(until, "shard-messages", c.SSubscribe(until, channel)) })
+			loops.Go(func() { c.followShardChannel(until, channel) })
 		}
 	}
 	loops.Wait()
@@ -78,10 +78,40 @@ func (c goRedisClient) writeBatch(ctx context.Context, n int64) error {
 	return err
 }
 
-func (c goRedisClient) listen(until context.Context, activity string, subscription *redis.PubSub) {
+func (c goRedisClient) listen(until context.Context) {
+	subscription := c.Subscribe(until, newsChannel)
 	context.AfterFunc(until, func() { subscription.Close() })
 	for message := range subscription.Channel() {
-		c.report(activity, "done %s %s", message.Channel, message.Payload)
+		c.report("messages", "done %s %s", message.Channel, message.Payload)
+	}
+}
+
+// followShardChannel subscribes again when the server ends the subscription. go-redis does not, also with Redis.
+func (c goRedisClient) followShardChannel(until context.Context, channel string) {
+	for ; until.Err() == nil; <-time.After(100 * time.Millisecond) {
+		subscription := c.SSubscribe(until, channel)
+		stop := context.AfterFunc(until, func() { subscription.Close() })
+		c.receiveUntilUnsubscribed(until, subscription)
+		stop()
+		subscription.Close()
+		c.ReloadState(until)
+	}
+}
+
+func (c goRedisClient) receiveUntilUnsubscribed(ctx context.Context, subscription *redis.PubSub) {
+	for {
+		received, err := subscription.Receive(ctx)
+		if err != nil {
+			return
+		}
+		switch r := received.(type) {
+		case *redis.Message:
+			c.report("shard-messages", "done %s %s", r.Channel, r.Payload)
+		case *redis.Subscription:
+			if r.Kind == "sunsubscribe" {
+				return
+			}
+		}
 	}
 }
 

@@ -2,7 +2,6 @@ package redisclients
 
 import (
 	"flag"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -83,12 +82,13 @@ func installPrograms(t *testing.T, programs []program) (ready []program) {
 	return ready
 }
 
-// TestInstall lets CI fill the caches of packages while other tests run.
+// TestInstall lets CI fill the caches of packages and of the compiler while other tests run.
 func TestInstall(t *testing.T) {
 	t.Parallel()
 	for _, m := range allModes {
 		installPrograms(t, chosenPrograms(t, m))
 	}
+	buildWithSkewedClocks(t)
 }
 
 func (p program) access(s system) access {
@@ -105,8 +105,8 @@ func (p program) begin(t *testing.T, way access, a *audit) *job {
 		l.clients = append(l.clients, c.name)
 	}
 	l.record = func(line string) {
-		if line == "done" { // of a program that has one client with one activity
-			line = fmt.Sprint(p.clients[0].name, " ", p.clients[0].activities[0], " done")
+		if line == "done" { // of a writer, see sentinel_test.go
+			line = p.name + " writes done"
 		}
 		a.record(line)
 	}

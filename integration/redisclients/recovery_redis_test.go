@@ -202,11 +202,11 @@ func (s *redisCluster) moveLeader() {
 	s.await(len(replicas), "master_port:"+portOf(replicas[0].redis), "INFO")
 }
 
-// split moves most slots of a master to another one.
+// split moves the lowest slots of a master to another one. They include the first shard channel.
 func (s *redisCluster) split() {
 	from := s.master()
 	others := slices.DeleteFunc(s.having("role:master", "INFO"), func(n *fleetNode) bool { return n == from })
-	s.manage("reshard", from.redis, "--cluster-from", s.idOf(from), "--cluster-to", s.idOf(others[0]), "--cluster-slots", "5000")
+	s.manage("reshard", from.redis, "--cluster-from", s.idOf(from), "--cluster-to", s.idOf(others[0]), "--cluster-slots", "200")
 }
 
 func (s *redisCluster) drainMaster() {

@@ -21,7 +21,10 @@ func startRingraft(t *testing.T, m mode, drains bool) *ringraftSystem {
 	f := newFleet(t, cluster.Program(t), "--groups", "2")
 	f.mode = m
 	if m != sentinelMode {
-		f.flags = append(f.flags, "--heartbeat", "2s", "--archive", t.TempDir()) // a busy machine must cause no election, and so no error
+		f.flags = append(f.flags, "--archive", t.TempDir())
+	}
+	if *faultRounds == 1 { // no measurement
+		f.flags = append(f.flags, "--heartbeat", "2s") // a busy machine must cause no election, and so no error
 	}
 	size := nodes
 	if drains {

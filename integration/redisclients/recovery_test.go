@@ -14,7 +14,7 @@ import (
 
 var (
 	chosenFaults  = flag.String("faults", "move,split,drain,silent,kill,restart", "the `list` of faults in TestRecovery")
-	faultRounds   = flag.Int("failovers", 1, "how often TestRecovery repeats the faults silent and kill")
+	faultRounds   = flag.Int("failovers", 1, "how often TestRecovery repeats the faults silent and kill; with more than 1, the nodes have their default heartbeat")
 	recoveryLimit = flag.Duration("recovery", patience, "how long TestRecovery waits for the clients after a fault")
 )
 
@@ -100,12 +100,13 @@ type trial struct {
 	system system
 	audit  *audit
 	jobs   []*job
+	limit  time.Duration // of a wait for the clients
 }
 
 // runTrial fails the test if a client does not recover. It passes the findings of the audit to complain.
 func runTrial(t *testing.T, s system, programs []program, faults []fault, complain func(string, ...any)) {
 	way := s.access()
-	r := &trial{t: t, system: s, audit: newAudit(way.mode, programs)}
+	r := &trial{t: t, system: s, audit: newAudit(way.mode, programs), limit: patience}
 	stopPublishing := publishNews(t, way, r.audit.nextMessage)
 	defer stopPublishing()
 	defer func() {
@@ -118,6 +119,7 @@ func runTrial(t *testing.T, s system, programs []program, faults []fault, compla
 		r.jobs = append(r.jobs, p.begin(t, p.access(s), r.audit))
 	}
 	r.awaitRecovery("at the start", "")
+	r.limit = *recoveryLimit
 	for _, f := range faults {
 		began := time.Now()
 		r.audit.beginFault(f)
@@ -181,7 +183,7 @@ func (r *trial) restartAll() {
 // awaitRecovery waits until each activity has done new work. outage is the fault that still lasts, if any.
 func (r *trial) awaitRecovery(when string, outage fault) {
 	r.audit.demandProgress(outage)
-	deadline := time.Now().Add(*recoveryLimit)
+	deadline := time.Now().Add(r.limit)
 	for !r.audit.hasProgressed() && time.Now().Before(deadline) {
 		for _, j := range r.jobs {
 			j.mustRun(r.t)
@@ -189,6 +191,6 @@ func (r *trial) awaitRecovery(when string, outage fault) {
 		<-time.After(50 * time.Millisecond)
 	}
 	for _, stalled := range r.audit.abandonStalled() {
-		r.t.Errorf("no progress for %v %s: %s", *recoveryLimit, when, stalled)
+		r.t.Errorf("no progress for %v %s: %s", r.limit, when, stalled)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -35,7 +36,11 @@ func (l login) environment() []string {
 	if l.tls == nil {
 		return nil
 	}
-	return []string{"LOGIN_USER=" + l.user, "LOGIN_PASSWORD=" + l.password, "LOGIN_CA=" + l.caFile, fmt.Sprint("LOGIN_DB=", l.database)}
+	return []string{
+		"SSL_CERT_FILE=" + os.DevNull, // Python would parse the system's certificates for each connection
+		"NODE_EXTRA_CA_CERTS=",
+		"LOGIN_USER=" + l.user, "LOGIN_PASSWORD=" + l.password, "LOGIN_CA=" + l.caFile, fmt.Sprint("LOGIN_DB=", l.database),
+	}
 }
 
 func failoverClient(sentinels []string, login login) *redis.Client {
@@ -131,7 +136,7 @@ func TestDocumentedOptionsAreTested(t *testing.T) {
 	t.Parallel()
 	squeeze := func(text []byte) string { return strings.Join(strings.Fields(string(text)), " ") }
 	tested := squeeze(readFile(t, "sentinel_clients_test.go"))
-	for _, name := range []string{"sentinel.py", "celery_sentinel.py", "npm/sentinel-options.js"} {
+	for _, name := range []string{"sentinel.py", "celery_sentinel.py", "recovery_django.py", "npm/sentinel-options.js"} {
 		tested += squeeze(readFile(t, "testdata", "libraries", name))
 	}
 	examples := regexp.MustCompile("(?s)```(?:go|js|python)\n(.*?)```").FindAllSubmatch(readFile(t, "../../docs/clients.md"), -1)

@@ -1,6 +1,5 @@
 """Celery squares numbers. Ringraft is the broker, and keeps the results in another database. The jobs also write them into a hash: Celery
 marks a job as failed if the connection breaks while it stores the result, although the job is done."""
-import gc
 import os
 import sys
 
@@ -29,9 +28,6 @@ def done(i, job):
 
 
 def main():
-    # After a lost connection, Celery drops its subscription. If the collector frees that while redis-py 4 holds the lock of its pool, the
-    # program hangs, also with Redis.
-    gc.disable()
     # With these three, Celery 5 may take no more jobs after a lost connection, also from Redis.
     without = ["--without-mingle", "--without-gossip", "--without-heartbeat"]
     restart = work.keep_running(sys.executable, "-m", "celery", "-A", "celery_jobs", "worker", "--concurrency", "2", *without)

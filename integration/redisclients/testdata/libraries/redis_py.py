@@ -12,7 +12,7 @@ add_both = client.register_script("return {redis.call('hset', KEYS[1], ARGV[1], 
 
 def count(until, counted):
     """Count under a lock, as long as the others do."""
-    while not until.is_set():
+    while not until.wait(0.02):
         lock = client.lock("counting", timeout=2 * work.PATIENCE, blocking_timeout=1)
         if not work.insist(lock.acquire):
             continue

@@ -1,6 +1,5 @@
 """A writer that knows only Sentinels, see sentinel_test.go. docs/clients.md shows its options."""
 import os
-import time
 
 from redis.backoff import NoBackoff
 from redis.retry import Retry
@@ -22,4 +21,3 @@ if __name__ == "__main__":
     for i in rounds():
         insist(client.sadd, f"redis-py:{i % 8}", i)
         print("done", flush=True)
-        time.sleep(0.02)

@@ -11,11 +11,11 @@ STUCK = 15  # seconds, after which a worker that takes no job from its list is s
 
 
 def rounds():
-    """Count until the standard input ends."""
+    """Count until the standard input ends. Pause between rounds, since many programs share the machine."""
     told = threading.Event()
     threading.Thread(target=lambda: (sys.stdin.read(), told.set()), daemon=True).start()
     n = 0
-    while not told.is_set():
+    while not told.wait(0.02):
         yield n
         n += 1
 

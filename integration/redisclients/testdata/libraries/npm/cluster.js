@@ -8,7 +8,8 @@ const { ADDRESS, CLIENTS, LOGIN_CA, LOGIN_PASSWORD: password } = process.env;
 const tls = { ca: readFileSync(LOGIN_CA) };
 const clusterOptions = {
   shardedSubscribers: true,
-  slotsRefreshInterval: 2000,
+  slotsRefreshInterval: 5000,
+  slotsRefreshTimeout: 5000,
   redisOptions: { password, tls, socketTimeout: 5000 },
 };
 const options = {
