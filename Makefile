@@ -118,7 +118,7 @@ soak:
 	cat soak-out/*.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{Seed:'; } | tee soak-out/report.txt; exit $$status
 
 # month does WEEKS of an operator's routine work on a nearly full cluster, while job libraries use it. SEED repeats an order, and 0 draws
-# one. WITNESS=1 makes one node a witness after the upgrade. It needs npm, micromamba and git's history.
+# one. WITNESS=1 makes one node a witness after the upgrade. It needs npm, Python and git's history.
 WEEKS ?= 4
 SEED ?= 0
 month:
@@ -211,7 +211,7 @@ bench-tests:
 	go -C integration/redisclients $(MEASURING) -run '^TestRuleSpeed$$' -rule-rounds 15
 	go -C integration/redisclients $(MEASURING) -run '^TestMigrateImportSpeed$$' -import-mb 1000
 	go -C integration/redisclients $(MEASURING) -run '^TestFirstLoadSpeed$$' -first-load-keys 2000000 -redis=$(REDIS)
-	go -C integration/redisclients $(MEASURING) -run '^TestSentinelClientsOfRedis$$' -compare-redis=$(REDIS)
+	go -C integration/redisclients $(MEASURING) -run '^TestRecovery$$/sentinel' -faults silent,kill -clients '^(go-redis|rueidis|redis-py|ioredis|node-redis|Sidekiq|Predis)$$' -compare-redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestWitnessCosts$$' -witness-mb 500
 
 # profile records the compiler's CPU profile again. Run it before a release.
@@ -240,7 +240,7 @@ check-peers:
 check-redisclients:
 	go -C integration/redisclients vet ./...
 	cd integration/redisclients && go run $(STATICCHECK) ./...
-	go -C integration/redisclients test -count=1 $(if $(RACE),-race) $(if $(SKIP),-skip '$(SKIP)') ./...
+	go -C integration/redisclients test -count=1 $(if $(RACE),-race,-parallel 4) $(if $(SKIP),-skip '$(SKIP)') ./...
 
 # check-dumps loads dump files into Ringraft and into Redis, and compares the contents: make check-dumps DUMPS='dir/*.rdb'.
 check-dumps:
