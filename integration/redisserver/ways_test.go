@@ -206,15 +206,24 @@ func TestEveryTypeTakesEveryWayAtItsLimits(t *testing.T) {
 	scanned.want(source.contents())
 }
 
+// trialType adds a row to the table of types when the program starts. With an edit of the table, nearly all packages would compile again.
+const trialType = `package main
+
+import (
+	_ "unsafe"
+
+	"github.com/ringraft/ringraft/internal/redis/datatype"
+)
+
+//go:linkname typeTable github.com/ringraft/ringraft/internal/redis/datatype.table
+var typeTable []datatype.Type
+
+func init() { typeTable = append(typeTable, datatype.Type{Name: "trial", Tag: 'y', Level: 1, Events: 'g'}) }
+`
+
 // buildWithTrialType builds the program with one more row in the table of types, and no other change.
 func buildWithTrialType(t *testing.T) string {
-	const table, head = "internal/redis/datatype/datatype.go", "var table = []Type{"
-	source, err := os.ReadFile("../../" + table)
-	if err != nil {
-		t.Fatal(err)
-	}
-	changed := strings.Replace(string(source), head, head+`{Name: "trial", Tag: 'y', Level: 1, Events: 'g'},`, 1)
-	return cluster.ProgramWith(t, map[string]string{table: changed})
+	return cluster.ProgramWith(t, map[string]string{"cmd/ringraft/trialtype.go": trialType})
 }
 
 // storeTrialKey stores a set under the tag of the trial type.
