@@ -37,7 +37,7 @@ func describe(all []resource) []byte {
 }
 
 func (c *call) describe() (answer, *problem) {
-	return answer{status: http.StatusOK, body: c.server.openapi}, nil
+	return answer{status: http.StatusOK, body: c.server.openapi()}, nil
 }
 
 func (a *action) describe(keyed bool) object {

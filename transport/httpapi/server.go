@@ -95,7 +95,7 @@ type Server struct {
 	cfg       Config
 	http      httpserver.Server
 	resources []resource
-	openapi   []byte
+	openapi   func() []byte
 	origins   *origins
 	hosts     hosts
 	flights   flights
@@ -125,7 +125,7 @@ func NewServer(cfg Config) (*Server, error) {
 		}
 	}
 	s.flights.marks = map[digest]digest{}
-	s.openapi = describe(s.resources)
+	s.openapi = sync.OnceValue(func() []byte { return describe(s.resources) })
 	if s.origins, err = newOrigins(cfg.Origins); err != nil {
 		return nil, err
 	}
