@@ -1,4 +1,5 @@
 """An operator of RQ, see operators_test.go."""
+import logging
 import os
 
 import redis
@@ -23,6 +24,7 @@ def move_to(registry):
 
 
 def main():
+    logging.disable(logging.WARNING)  # each line of output counts as a step
     step("bulk add")
     add()
 
@@ -35,6 +37,10 @@ def main():
     expect(queue.job_ids, IDS)
 
     move_to(queue.started_job_registry)
+    with client.pipeline() as pipeline:
+        for name in IDS:
+            pipeline.hset(f"rq:job:{name}", "status", "started")
+        pipeline.execute()
     step("all are stalled")
     queue.started_job_registry.cleanup()
     expect(queue.started_job_registry.get_job_ids(), [])
