@@ -47,11 +47,12 @@ func pythonClients() []client {
 	return []client{
 		{name: "redis-py-sync", modes: withSentinel, activities: threaded, subscribersWaitOut: silence},
 		{name: "redis-py-sync-defaults", modes: withSentinel, activities: threaded, subscribersWaitOut: silence},
-		{name: "redis-py-sync", modes: clusterModes, short: clusterModes, activities: threaded, errorFree: plannedChanges, subscribersWaitOut: silence},
-		{name: "redis-py-asyncio", modes: allModes, short: withSentinel, activities: async, subscribersWaitOut: silence},
+		{name: "redis-py-sync", modes: clusterModes, short: clusterModes, activities: threaded, errorFree: plannedChanges, subscribersWaitOut: silence, overlaps: true},
+		{name: "redis-py-asyncio", modes: clusterModes, activities: async, subscribersWaitOut: silence, overlaps: true},
+		{name: "redis-py-asyncio", modes: withSentinel, short: withSentinel, activities: async, subscribersWaitOut: silence},
 		{name: "redis-py-asyncio-defaults", modes: withSentinel, activities: async, subscribersWaitOut: silence},
-		{name: "glide", modes: clusterModes, short: atRange, activities: glide, waitsOut: silence},
-		{name: "glide-defaults", modes: clusterModes, activities: glide, waitsOut: silence},
+		{name: "glide", modes: clusterModes, short: atRange, activities: glide, waitsOut: silence, overlaps: true},
+		{name: "glide-defaults", modes: clusterModes, activities: glide, waitsOut: silence, overlaps: true},
 		{name: "django", modes: withSentinel, short: withSentinel, activities: []string{"cache"}},
 		{name: "django-defaults", modes: withSentinel, activities: []string{"cache"}},
 	}

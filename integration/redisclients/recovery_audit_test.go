@@ -44,9 +44,10 @@ type activity struct {
 	lastError string
 	outcomes  []outcome // one for each fault
 
-	latest   map[string]int // the highest number of each channel
-	received map[int]bool
-	holds    []hold
+	latest    map[string]int // the highest number of each channel
+	received  map[int]bool
+	probation map[string]int // after a duplicate, so many messages of the channel do not count as progress
+	holds     []hold
 
 	goal      int // for done, or for all of latest
 	abandoned bool
@@ -75,7 +76,7 @@ func newAudit(m mode, programs []program) *audit {
 }
 
 func newActivity(c client, name string) *activity {
-	act := &activity{client: c, name: name, latest: map[string]int{}, received: map[int]bool{}}
+	act := &activity{client: c, name: name, latest: map[string]int{}, received: map[int]bool{}, probation: map[string]int{}}
 	channels := map[string][]string{"messages": {newsChannel}, "shard-messages": shardChannels}
 	for _, channel := range channels[name] {
 		act.latest[channel] = 0
@@ -160,13 +161,24 @@ func (act *activity) check(detail string) error {
 		var channel string
 		var number int
 		_, err := fmt.Sscan(detail, &channel, &number)
-		if act.received[number] {
-			return fmt.Errorf("message %d of %s came twice", number, channel)
-		}
-		act.received[number] = true
-		act.latest[channel] = max(act.latest[channel], number)
-		return err
+		return cmp.Or(err, act.checkMessage(channel, number))
 	}
+	return nil
+}
+
+func (act *activity) checkMessage(channel string, number int) error {
+	const proofOfSingleDelivery = 10 // messages in a row
+	switch {
+	case act.received[number] && !act.client.overlaps:
+		return fmt.Errorf("message %d of %s came twice", number, channel)
+	case act.received[number]:
+		act.probation[channel] = proofOfSingleDelivery
+	case act.probation[channel] > 0:
+		act.probation[channel]--
+	default:
+		act.latest[channel] = max(act.latest[channel], number)
+	}
+	act.received[number] = true
 	return nil
 }
 
@@ -301,6 +313,26 @@ func TestAuditFindsViolations(t *testing.T) {
 		if len(got) != 1 || !strings.Contains(got[0], "split") {
 			t.Errorf("%q: got %q, want one finding, in the split", tc, got)
 		}
+	}
+}
+
+func TestAuditTakesLastingDuplicatesForAStall(t *testing.T) {
+	a := newAudit(rangeMode, []program{{clients: []client{{name: "c", activities: []string{"messages"}, overlaps: true}}}})
+	deliver := func(copies int) (progressed bool) {
+		a.demandProgress("")
+		for range 20 {
+			line := fmt.Sprint("c messages done news ", a.nextMessage())
+			for range copies {
+				a.record(line)
+			}
+		}
+		return a.hasProgressed()
+	}
+	deliver(2)
+	withDuplicates := deliver(2)
+	without := deliver(1)
+	if withDuplicates || !without {
+		t.Errorf("progress with duplicates: %v, and without: %v", withDuplicates, without)
 	}
 }
 

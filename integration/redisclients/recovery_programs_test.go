@@ -34,6 +34,7 @@ type client struct {
 	stalls     map[string]fault // by activity: it may never recover from this fault, as with Redis
 
 	subscribersWaitOut []fault // like waitsOut, but only for messages
+	overlaps           bool    // while it moves a subscription, it listens at two nodes, as with Redis. Its duplicates must cease
 }
 
 func allPrograms() []program {

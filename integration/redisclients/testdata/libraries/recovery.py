@@ -1,5 +1,6 @@
 """What the programs of TestRecovery have in common. recovery_audit_test.go describes their reports."""
 import asyncio
+import itertools
 import os
 import sys
 import threading
@@ -50,35 +51,41 @@ def report_failure(name, activity, error):
 
 
 def repeat(name, activity, step, pause=PAUSE):
-    """Call step(0), step(1)… in a thread, and repeat a step that fails. A step returns the details of its report, or None for no report."""
+    """Call step(0), step(1)… in a thread. A step returns the details of its report. If it fails or returns None, it is repeated."""
     def run():
-        n = 0
-        while True:
-            try:
-                n += report_step(name, activity, step(n))
-            except Exception as error:
-                report_failure(name, activity, error)
+        for n in itertools.count():
+            while not attempt(n):
                 time.sleep(PAUSE)
             time.sleep(pause)
+
+    def attempt(n):
+        try:
+            return report_step(name, activity, step(n))
+        except Exception as error:
+            report_failure(name, activity, error)
+            return False
+
     threading.Thread(target=run, daemon=True).start()
 
 
 async def repeat_async(name, activity, step, pause=PAUSE):
-    n = 0
-    while True:
+    async def attempt(n):
         try:
-            n += report_step(name, activity, await step(n))
+            return report_step(name, activity, await step(n))
         except Exception as error:
             report_failure(name, activity, error)
+            return False
+
+    for n in itertools.count():
+        while not await attempt(n):
             await asyncio.sleep(PAUSE)
         await asyncio.sleep(pause)
 
 
 def report_step(name, activity, details):
-    if details is None:
-        return 0
-    report(name, activity, "done", *details)
-    return 1
+    if details is not None:
+        report(name, activity, "done", *details)
+    return details is not None
 
 
 def microseconds():

@@ -57,8 +57,8 @@ async def run(name):
 
     steps = ("writes", write), ("reads", read), ("locks", hold_lock), ("locks", hold_lock)
     loops = [repeat_async(name, activity, step) for activity, step in steps]
-    loops.append(repeat_async(name, "messages", receive, pause=0.01))
+    loops.append(repeat_async(name, "messages", receive, pause=0))
     if not WITH_SENTINEL:
         await shards.ssubscribe(*SHARD_CHANNELS)
-        loops.append(repeat_async(name, "shard-messages", receive_from_shards, pause=0.01))
+        loops.append(repeat_async(name, "shard-messages", receive_from_shards, pause=0))
     await asyncio.gather(*loops)

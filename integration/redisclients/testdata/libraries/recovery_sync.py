@@ -46,8 +46,8 @@ async def run(name):
         repeat(name, activity, step)
     news = client.pubsub()
     insist(news.subscribe, "news")
-    repeat(name, "messages", lambda _: details_of(news.get_message(timeout=1)), pause=0.01)
+    repeat(name, "messages", lambda _: details_of(news.get_message(timeout=1)), pause=0)
     if not WITH_SENTINEL:
         shards = client.pubsub()
         shards.ssubscribe(*SHARD_CHANNELS)
-        repeat(name, "shard-messages", lambda _: details_of(shards.get_sharded_message()), pause=0.01)
+        repeat(name, "shard-messages", lambda _: details_of(shards.get_sharded_message()), pause=0)
