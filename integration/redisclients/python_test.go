@@ -41,14 +41,18 @@ func pythonClients() []client {
 	withSentinel := []mode{sentinelMode}
 	atRange := []mode{rangeMode}
 	silence := []fault{silent}
+	outages := []fault{silent, kill}
 	glide := []string{"writes", "reads", "messages", "shard-messages"}
 	async := slices.Concat(glide, []string{"locks"})
-	threaded := slices.Concat(async, []string{"batches"})
+	threaded := []string{"writes", "reads", "messages", "locks", "batches"}
+	sharded := slices.Concat(threaded, []string{"shard-messages"})
 	return []client{
 		{name: "redis-py-sync", modes: withSentinel, activities: threaded, subscribersWaitOut: silence},
 		{name: "redis-py-sync-defaults", modes: withSentinel, activities: threaded, subscribersWaitOut: silence},
-		{name: "redis-py-sync", modes: clusterModes, short: clusterModes, activities: threaded, errorFree: plannedChanges, subscribersWaitOut: silence, overlaps: true},
-		{name: "redis-py-asyncio", modes: clusterModes, activities: async, subscribersWaitOut: silence, overlaps: true},
+		{name: "redis-py-sync", modes: clusterModes, short: clusterModes, activities: threaded, errorFree: plannedChanges, subscribersWaitOut: outages},
+		{name: "redis-py-sync-shards", modes: clusterModes, activities: sharded, subscribersWaitOut: outages, overlaps: true,
+			stalls: map[string]fault{"shard-messages": split}},
+		{name: "redis-py-asyncio", modes: clusterModes, activities: async, subscribersWaitOut: outages, overlaps: true},
 		{name: "redis-py-asyncio", modes: withSentinel, short: withSentinel, activities: async, subscribersWaitOut: silence},
 		{name: "redis-py-asyncio-defaults", modes: withSentinel, activities: async, subscribersWaitOut: silence},
 		{name: "glide", modes: clusterModes, short: atRange, activities: glide, waitsOut: silence, overlaps: true},

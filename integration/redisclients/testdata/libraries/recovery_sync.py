@@ -1,7 +1,7 @@
 """redis-py with threads."""
 import time
 
-from recovery import HOLD, LEASE, SETS, SHARD_CHANNELS, WITH_SENTINEL, connect, details_of, microseconds, repeat, within_lease
+from recovery import HOLD, LEASE, SETS, SHARD_CHANNELS, connect, details_of, microseconds, repeat, within_lease
 from work import insist
 
 
@@ -47,7 +47,7 @@ async def run(name):
     news = client.pubsub()
     insist(news.subscribe, "news")
     repeat(name, "messages", lambda _: details_of(news.get_message(timeout=1)), pause=0)
-    if not WITH_SENTINEL:
+    if name.endswith("-shards"):
         shards = client.pubsub()
         shards.ssubscribe(*SHARD_CHANNELS)
         repeat(name, "shard-messages", lambda _: details_of(shards.get_sharded_message()), pause=0)
