@@ -43,6 +43,7 @@ func allPrograms() []program {
 		goPrograms(),
 		nodeJSPrograms(),
 		pythonPrograms(),
+		javaPrograms(),
 	)
 }
 

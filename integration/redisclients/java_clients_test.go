@@ -1,0 +1,99 @@
+package redisclients
+
+import "slices"
+
+// These tables say what TestRecovery demands of each Java client. A client has several rows if its modes or activities differ.
+// Redis causes the same stalls. Lettuce is excused from the first move on, because that is a migration at a single port.
+
+var (
+	sentinelOnly = []mode{sentinelMode}
+
+	javaCalls     = []string{"writes", "reads", "locks"}
+	springCalls   = []string{"writes", "reads", "locks", "sessions", "cache"}
+	javaPipelines = []string{"pipelines"}
+	javaNews      = []string{"messages"}
+	javaShardNews = []string{"shard-messages"}
+
+	silence    = []fault{silent}
+	allOutages = []fault{silent, kill}
+)
+
+func javaPrograms() (programs []program) {
+	for _, p := range []javaProfile{currentJava, olderJava} {
+		programs = append(programs, p.program(slices.Concat(p.jedis(), p.lettuce(), p.redisson(), p.spring())))
+	}
+	return programs
+}
+
+func (p javaProfile) clientNames(library string) (defaults, documented string) {
+	return library + "-" + p.name + "-defaults", library + "-" + p.name + "-documented"
+}
+
+// With Sentinel, the documented options of Jedis are its defaults.
+func (p javaProfile) jedis() []client {
+	defaults, documented := p.clientNames("jedis")
+	subscriptions := slices.Concat(javaNews, javaShardNews)
+	var short []mode
+	if p.name == currentJava.name {
+		short = []mode{sentinelMode, rangeMode}
+	}
+	pipelines := client{name: defaults, modes: clusterModes, short: short, activities: javaPipelines, waitsOut: allOutages}
+	pipelines.stalls = stallFrom(drain, javaPipelines) // they never reload the slot table
+	if *longForm {
+		pipelines.errorFree = []fault{move, split} // a busy machine can miss their one timeout of 2 s
+	}
+	return []client{
+		pipelines,
+		{name: defaults, modes: sentinelOnly, short: short, activities: slices.Concat(javaCalls, javaPipelines)},
+		{name: defaults, modes: clusterModes, short: short, activities: javaCalls, errorFree: []fault{move, split, drain}},
+		{name: defaults, modes: allModes, short: short, activities: subscriptions, waitsOut: silence},
+		{name: documented, modes: clusterModes, activities: slices.Concat(javaCalls, javaPipelines)},
+		{name: documented, modes: clusterModes, activities: subscriptions, waitsOut: silence},
+	}
+}
+
+func (p javaProfile) lettuce() []client {
+	defaults, documented := p.clientNames("lettuce")
+	return append(p.onLettuce("lettuce", javaCalls),
+		client{name: defaults, modes: clusterModes, activities: javaShardNews, stalls: stallFrom(move, javaShardNews)},
+		client{name: documented, modes: clusterModes, activities: javaShardNews},
+	)
+}
+
+func (p javaProfile) spring() []client { return p.onLettuce("spring", springCalls) }
+
+// onLettuce returns the rows that Lettuce and Spring share. By default, a command waits for a minute.
+func (p javaProfile) onLettuce(library string, calls []string) []client {
+	defaults, documented := p.clientNames(library)
+	var stalls map[string]fault
+	if p.name == olderJava.name {
+		stalls = stallFrom(drain, calls) // it never reloads its slot table
+	}
+	return []client{
+		{name: defaults, modes: sentinelOnly, activities: calls, waitsOut: silence},
+		{name: defaults, modes: clusterModes, activities: calls, waitsOut: allOutages, stalls: stalls},
+		{name: defaults, modes: allModes, activities: javaNews, waitsOut: silence},
+		{name: documented, modes: allModes, activities: calls},
+		{name: documented, modes: allModes, activities: javaNews, waitsOut: silence},
+	}
+}
+
+// Redisson loses a sharded topic whose slot migrates.
+func (p javaProfile) redisson() (rows []client) {
+	defaults, documented := p.clientNames("redisson")
+	for _, name := range []string{defaults, documented} {
+		rows = append(rows,
+			client{name: name, modes: []mode{sentinelMode, rangeMode}, activities: javaActivities, stalls: stallFrom(split, javaShardNews)},
+			client{name: name, modes: []mode{portMode}, activities: javaActivities, stalls: stallFrom(move, javaShardNews)},
+		)
+	}
+	return rows
+}
+
+func stallFrom(f fault, activities []string) map[string]fault {
+	stalls := map[string]fault{}
+	for _, activity := range activities {
+		stalls[activity] = f
+	}
+	return stalls
+}
