@@ -76,7 +76,7 @@ check-release:
 	.ci/apidiff $(APIDIFF)
 	go test -vet=off ./cmd/ringraft -run '^TestSurfaceOfReleasesStays$$'
 
-# lint checks the shell, JavaScript and Python files that release 1.0.0 does not have. It installs the tools that these need.
+# lint checks the shell, Java, JavaScript and Python files that release 1.0.0 does not have. It installs the tools that these need.
 lint:
 	.ci/lint
 
