@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -139,9 +140,14 @@ func TestDocumentedOptionsAreTested(t *testing.T) {
 	for _, name := range []string{"sentinel.py", "celery_sentinel.py", "recovery_django.py", "npm/sentinel-options.js"} {
 		tested += squeeze(readFile(t, "testdata", "libraries", name))
 	}
-	examples := regexp.MustCompile("(?s)```(?:go|js|python)\n(.*?)```").FindAllSubmatch(readFile(t, "../../docs/clients.md"), -1)
-	if len(examples) < 6 {
-		t.Errorf("%d examples, want those of five clients and Celery", len(examples))
+	javaFiles, _ := filepath.Glob("testdata/java/*/*.*") // the pattern is valid
+	for _, name := range javaFiles {
+		tested += squeeze(readFile(t, name))
+	}
+	pages := append(readFile(t, "../../docs/clients.md"), readFile(t, "../../docs/reference/java.md")...)
+	examples := regexp.MustCompile("(?s)```(?:go|js|python|java|properties)\n(.*?)```").FindAllSubmatch(pages, -1)
+	if len(examples) < 16 {
+		t.Errorf("%d examples, want at least 16", len(examples))
 	}
 	for _, example := range examples {
 		if !strings.Contains(tested, squeeze(example[1])) {
