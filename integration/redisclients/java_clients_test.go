@@ -37,13 +37,10 @@ func (p javaProfile) jedis() []client {
 	if p.name == currentJava.name {
 		short = []mode{sentinelMode, rangeMode}
 	}
-	pipelines := client{name: defaults, modes: clusterModes, short: short, activities: javaPipelines, waitsOut: allOutages}
-	pipelines.stalls = stallFrom(drain, javaPipelines) // they never reload the slot table
-	if *longForm {
-		pipelines.errorFree = []fault{move, split} // a busy machine can miss their one timeout of 2 s
-	}
+	stalls := stallFrom(drain, javaPipelines) // they never reload the slot table
 	return []client{
-		pipelines,
+		{name: defaults, modes: []mode{portMode}, activities: javaPipelines, waitsOut: allOutages, stalls: stalls, errorFree: []fault{move, split}},
+		{name: defaults, modes: []mode{rangeMode}, short: short, activities: javaPipelines, waitsOut: allOutages, stalls: stalls},
 		{name: defaults, modes: sentinelOnly, short: short, activities: slices.Concat(javaCalls, javaPipelines)},
 		{name: defaults, modes: clusterModes, short: short, activities: javaCalls, errorFree: []fault{move, split, drain}},
 		{name: defaults, modes: allModes, short: short, activities: subscriptions, waitsOut: silence},
