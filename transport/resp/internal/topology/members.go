@@ -57,6 +57,9 @@ func (v *View) addMembers(self Port) {
 			v.addPorts(node, hosted[node.ID], self)
 		}
 	}
+	if _, isMember := v.Map.Node(self.Node); !isMember && self.Cluster { // a removed node redirects until it exits
+		v.addPorts(placement.Node{ID: self.Node, State: placement.Leaving}, nil, self)
+	}
 }
 
 func (v *View) addPorts(node placement.Node, hosted []uint64, self Port) {

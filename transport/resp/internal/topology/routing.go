@@ -25,7 +25,8 @@ func (v *View) Serves(slot uint16, followerMay bool) bool {
 		return v.self.stays
 	}
 	o := v.bySlot[slot]
-	if o.master == v.self || !o.led {
+	drained := v.self.leaving && len(v.self.hosted) == 0 // after its removal, it hears of no leader
+	if o.master == v.self || !o.led && !drained {
 		return true
 	}
 	return v.self.stays && (o.standIn || followerMay && (o.master == v.self.master || slices.Contains(o.holders, v.self)))

@@ -177,3 +177,17 @@ func TestARangeListsAPortForEachReplica(t *testing.T) {
 		}
 	}
 }
+
+func TestARemovedNodeRedirectsToTheLastMasters(t *testing.T) {
+	t.Parallel()
+	m, known := clusterLedBy(op.RedisHash, "n1")
+	for node := range known.Members {
+		known.Members[node] = roster.Member{RedisCluster: node + ":7000", Down: true}
+	}
+	known.Leaders[1] = roster.Leader{Node: "n1", Former: true}
+	known.Members["n4"] = roster.Member{RedisCluster: "n4:7000", Ready: true}
+	err := NewView(m, known, Port{Node: "n4", Cluster: true}).Redirect(9, false)
+	if fmt.Sprint(err) != "MOVED 9 n1:7000" {
+		t.Errorf("it answers %v", err)
+	}
+}
