@@ -225,7 +225,7 @@ func (c *conn) showSubscriptions() {
 // tellNodes passes notices to all nodes. The answers of those that cannot be reached are missing. Cluster clients ask each
 // port themselves.
 func (c *conn) tellNodes(list ...pubsub.Message) []pubsub.Answer {
-	if c.session.ClusterPort && len(c.server.cluster) > 1 {
+	if c.port.inRange() {
 		for i := range list {
 			list[i].Audience = c.Audience()
 		}

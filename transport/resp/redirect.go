@@ -49,7 +49,7 @@ func (r *router) route(q command.Request, more bool) error {
 	if err != nil || slot == command.NoSlot || slot == r.watched || slot == r.queued {
 		return err
 	}
-	if q.Name == "ssubscribe" && !(pipelined && r.failsOnRedirectedPipelines()) {
+	if q.Name == "ssubscribe" && !r.port.keepsSubscriptionsOf(r.session) && !(pipelined && r.failsOnRedirectedPipelines()) {
 		return view.RedirectSubscriber(slot)
 	}
 	if view.Serves(slot/topology.PerSlot, false) || pipelined && r.failsOnRedirectedPipelines() {
@@ -65,7 +65,7 @@ func (r *router) route(q command.Request, more bool) error {
 
 // newScriptRules returns the rules of one script, which route completes. Programs may rely on a single port to let scripts use any slot.
 func (r *router) newScriptRules() *command.ClusterRules {
-	return &command.ClusterRules{ChecksSlots: r.port.inRange()}
+	return &command.ClusterRules{Strict: r.port.inRange()}
 }
 
 func (r *router) noteAccepted(q command.Request, slot uint16) {

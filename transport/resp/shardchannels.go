@@ -3,13 +3,23 @@ package resp
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/session"
 )
 
 // When a slot leaves the shard of a cluster port, the subscribers of its shard channels get SUNSUBSCRIBE. Clients then subscribe at the new
 // master, and some would otherwise get each message from both.
+
+// keepsSubscriptionsOf reports whether a client stays subscribed when a slot leaves. These libraries do not subscribe again after
+// SUNSUBSCRIBE, so at a single port each move of a leader would silence their programs.
+func (p *port) keepsSubscriptionsOf(client *session.Session) bool {
+	library := client.Label().Library
+	isLibrary := func(name string) bool { return strings.HasPrefix(library, name) }
+	return !p.inRange() && slices.ContainsFunc([]string{"go-redis", "Lettuce", "redis-py"}, isLibrary)
+}
 
 // followSlots ends these subscriptions after each change of the cluster, until ctx ends.
 func (s *Server) followSlots(ctx context.Context) {
@@ -54,7 +64,7 @@ func (c *conn) endMovedChannelsLocked() {
 	if !c.session.ClusterPort || s.claims > 0 {
 		return
 	}
-	if s.count(kind) == 0 {
+	if s.count(kind) == 0 || c.port.keepsSubscriptionsOf(c.session) {
 		s.checked = nil
 		return
 	}

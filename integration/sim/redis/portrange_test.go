@@ -155,14 +155,16 @@ func TestSimShardSubscriptionsEndWhenALeaderLeavesASinglePort(t *testing.T) {
 		c.want(old, "SSUBSCRIBE "+channel+" ; SSUBSCRIBE {"+channel+"}2", "*3", "*3")
 		plain := c.fronts.dial(old)
 		c.pipeline(plain, "SSUBSCRIBE "+channel)
+		goRedis := c.fronts.dialClusterPort(old)
+		c.pipeline(goRedis, "CLIENT SETINFO LIB-NAME go-redis(,go1.26) ; SSUBSCRIBE "+channel)
 		next := c.moveLeader(1)
-		c.want(next, "SPUBLISH "+channel+" news", ":1")
+		c.want(next, "SPUBLISH "+channel+" news", ":2")
 		if got := fmt.Sprint(c.pushes(c.conns[old])); got != "[sunsubscribe :1 sunsubscribe :0]" {
 			t.Errorf("the subscriber got %s", got)
 		}
 		c.want(old, "SSUBSCRIBE "+channel+" ; DBSIZE", movedTo(channel, next), ":0")
-		if got := fmt.Sprint(c.pushes(plain)); got != "[smessage news]" {
-			t.Errorf("the subscriber at the plain port got %s", got)
+		if got := fmt.Sprint(c.pushes(plain), c.pushes(goRedis)); got != "[smessage news] [smessage news]" {
+			t.Errorf("the subscriber at the plain port and go-redis got %s", got)
 		}
 	})
 }

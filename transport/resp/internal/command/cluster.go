@@ -22,8 +22,8 @@ const (
 
 // ClusterRules apply to one script at a cluster port. They go with it if another node runs it.
 type ClusterRules struct {
-	// ChecksSlots says that the slots of the script's commands are checked, and not only those of its declared keys.
-	ChecksSlots bool `codec:"checks_slots,omitempty"`
+	// Strict says that the flag no-cluster counts, and that the slots of all commands are checked, not only those of the declared keys.
+	Strict bool `codec:"strict,omitempty"`
 	// Moved is the reply if the script tries to write. Only a replica sets it.
 	Moved wire.Error `codec:"moved,omitempty"`
 }
@@ -91,7 +91,7 @@ func newClusterGuard(q Request, flags scriptFlags) (clusterGuard, error) {
 	switch {
 	case q.Cluster == nil:
 		return clusterGuard{}, nil
-	case flags.noCluster:
+	case flags.noCluster && q.Cluster.Strict:
 		return clusterGuard{}, wire.Error("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 	}
 	slot, err := q.Slot()
@@ -107,7 +107,7 @@ func (g *clusterGuard) admit(q Request) error {
 }
 
 func (g *clusterGuard) admitSlot(q Request) error {
-	if !g.rules.ChecksSlots {
+	if !g.rules.Strict {
 		return nil
 	}
 	slot, err := q.Slot()
