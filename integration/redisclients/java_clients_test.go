@@ -3,7 +3,7 @@ package redisclients
 import "slices"
 
 // These tables say what TestRecovery demands of each Java client. A client has several rows if its modes or activities differ.
-// Redis causes the same stalls. Lettuce is excused from the first move on, because that is a migration at a single port.
+// Redis causes the same stalls.
 
 var (
 	sentinelOnly = []mode{sentinelMode}
@@ -52,7 +52,8 @@ func (p javaProfile) jedis() []client {
 func (p javaProfile) lettuce() []client {
 	defaults, documented := p.clientNames("lettuce")
 	return append(p.onLettuce("lettuce", javaCalls),
-		client{name: defaults, modes: clusterModes, activities: javaShardNews, stalls: stallFrom(move, javaShardNews)},
+		client{name: defaults, modes: []mode{rangeMode}, activities: javaShardNews, stalls: stallFrom(split, javaShardNews)},
+		client{name: defaults, modes: []mode{portMode}, activities: javaShardNews, stalls: stallFrom(drain, javaShardNews)},
 		client{name: documented, modes: clusterModes, activities: javaShardNews},
 	)
 }
@@ -62,13 +63,15 @@ func (p javaProfile) spring() []client { return p.onLettuce("spring", springCall
 // onLettuce returns the rows that Lettuce and Spring share. By default, a command waits for a minute.
 func (p javaProfile) onLettuce(library string, calls []string) []client {
 	defaults, documented := p.clientNames(library)
-	var stalls map[string]fault
-	if p.name == olderJava.name {
-		stalls = stallFrom(drain, calls) // it never reloads its slot table
+	var atPort, inRange map[string]fault
+	if p.name == olderJava.name { // it never reloads its slot table, and refuses nodes that are not in it
+		atPort = stallFrom(drain, calls)
+		inRange = stallFrom(split, calls)
 	}
 	return []client{
 		{name: defaults, modes: sentinelOnly, activities: calls, waitsOut: silence},
-		{name: defaults, modes: clusterModes, activities: calls, waitsOut: allOutages, stalls: stalls},
+		{name: defaults, modes: []mode{portMode}, activities: calls, waitsOut: allOutages, stalls: atPort},
+		{name: defaults, modes: []mode{rangeMode}, activities: calls, waitsOut: allOutages, stalls: inRange},
 		{name: defaults, modes: allModes, activities: javaNews, waitsOut: silence},
 		{name: documented, modes: allModes, activities: calls},
 		{name: documented, modes: allModes, activities: javaNews, waitsOut: silence},

@@ -155,22 +155,28 @@ func (s *redisSentinel) drainMaster() {
 	s.remove(n)
 }
 
-// redisCluster has three shards of three servers.
-type redisCluster struct{ redisServers }
-
-const redisShards = 3
+// redisCluster has shards of three servers.
+type redisCluster struct {
+	redisServers
+	ports  *cluster.Ports
+	shards int
+}
 
 func startRedisCluster(servers redisServers) *redisCluster {
-	s := &redisCluster{servers}
-	ports := cluster.ReservePorts(s.t)
-	for range redisShards * nodes {
-		address := ports.NextAddress()
-		s.add(machine{redis: address, cluster: address}, "cluster-enabled yes", "tls-cluster yes", "cluster-port "+ports.Next(),
-			"cluster-node-timeout 2000", "cluster-require-full-coverage no", "cluster-allow-replica-migration no", "repl-ping-replica-period 1")
+	s := &redisCluster{redisServers: servers, ports: cluster.ReservePorts(servers.t), shards: 3}
+	for range s.shards * nodes {
+		s.addServer()
 	}
 	s.manage("create", append(s.access().addresses, "--cluster-replicas", "2")...)
 	s.awaitHealth()
 	return s
+}
+
+func (s *redisCluster) addServer() *fleetNode {
+	address := s.ports.NextAddress()
+	s.add(machine{redis: address, cluster: address}, "cluster-enabled yes", "tls-cluster yes", "cluster-port "+s.ports.Next(),
+		"cluster-node-timeout 2000", "cluster-require-full-coverage no", "cluster-allow-replica-migration no", "repl-ping-replica-period 1")
+	return s.nodes[len(s.nodes)-1]
 }
 
 // manage runs redis-cli --cluster.
@@ -189,8 +195,10 @@ func (s *redisCluster) master() *fleetNode { return s.access().master(s.t, s.nod
 func (s *redisCluster) idOf(n *fleetNode) string { return fmt.Sprint(s.do(n, "CLUSTER", "MYID").Val()) }
 
 func (s *redisCluster) awaitHealth() {
-	s.await(len(s.nodes)-redisShards, "master_link_status:up", "INFO")
+	s.await(len(s.nodes)-s.shards, "master_link_status:up", "INFO")
 	s.await(len(s.nodes), "cluster_state:ok", "CLUSTER", "INFO")
+	s.await(len(s.nodes), fmt.Sprint("cluster_known_nodes:", len(s.nodes)), "CLUSTER", "INFO")
+	s.await(0, "handshake", "CLUSTER", "NODES")
 	s.await(0, "fail", "CLUSTER", "NODES")
 }
 
@@ -202,11 +210,18 @@ func (s *redisCluster) moveLeader() {
 	s.await(len(replicas), "master_port:"+portOf(replicas[0].redis), "INFO")
 }
 
-// split moves the lowest slots of a master to another one. They include the first shard channel.
+// split moves the lowest slots of a master to a new shard. They include the first shard channel.
 func (s *redisCluster) split() {
 	from := s.master()
-	others := slices.DeleteFunc(s.having("role:master", "INFO"), func(n *fleetNode) bool { return n == from })
-	s.manage("reshard", from.redis, "--cluster-from", s.idOf(from), "--cluster-to", s.idOf(others[0]), "--cluster-slots", "200")
+	to := s.addServer()
+	s.manage("add-node", to.redis, from.redis)
+	s.shards++
+	for range nodes - 1 {
+		s.awaitHealth()
+		s.manage("add-node", s.addServer().redis, from.redis, "--cluster-slave", "--cluster-master-id", s.idOf(to))
+	}
+	s.awaitHealth()
+	s.manage("reshard", from.redis, "--cluster-from", s.idOf(from), "--cluster-to", s.idOf(to), "--cluster-slots", "2500")
 }
 
 func (s *redisCluster) drainMaster() {
