@@ -241,8 +241,8 @@ func (c *portCluster) checkRoles() (replicas int) {
 func TestSimClusterPortNamesTheLeaders(t *testing.T) {
 	onClusterPorts(t, 6, 2, withRedisPorts(op.RedisHash), func(t *testing.T, c *portCluster) {
 		c.checkRoutes()
-		if replicas := c.checkRoles(); replicas != 4 {
-			t.Errorf("%d replicas, want 4", replicas)
+		if replicas := c.checkRoles(); replicas != 0 {
+			t.Errorf("%d replicas, want none beside several masters", replicas)
 		}
 		c.moveLeader(1)
 		c.checkRoutes()

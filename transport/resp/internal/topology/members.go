@@ -123,7 +123,8 @@ func (v *View) addReplicas() {
 	v.members = listed
 }
 
-// masterOf returns the master whose replica a port is, or nil. A cluster port must hold all keys of that master.
+// masterOf returns the master whose replica a port is, or nil. A shared cluster port is one only if it holds all keys, and one master has
+// them all. Where leaders are spread, each node is going to lead after some failure or split.
 func (v *View) masterOf(m *member) *member {
 	switch {
 	case len(m.groups) > 0:
@@ -140,7 +141,7 @@ func (v *View) masterOf(m *member) *member {
 				held++
 			}
 		}
-		if held > 0 && (held == len(master.groups) || !m.Cluster) {
+		if held > 0 && (held == len(v.owners) || !m.Cluster) {
 			return master
 		}
 	}

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -49,11 +50,11 @@ func TestViewFollowsLeaders(t *testing.T) {
 		leaders, down, portless string
 		plain, cluster          string
 	}{
-		"two leaders":             {"n3 n1", "", "", "0-8191 n3 n1 n2, 8192-16383 n1 n2 n3", "0-8191 n3, 8192-16383 n1 n2"},
+		"two leaders":             {"n3 n1", "", "", "0-8191 n3 n1 n2, 8192-16383 n1 n2 n3", "0-8191 n3, 8192-16383 n1"},
 		"one leader":              {"n1 n1", "", "", "0-8191 n1 n2 n3, 8192-16382 n1 n2 n3, 16383-16383 n2 n3 n1", "0-16383 n1 n2 n3"},
 		"a dead leader":           {"n1 n3", "n1", "", "0-8191 n2 n3, 8192-16383 n3 n2", "0-8191 n2, 8192-16383 n3"},
 		"a leader without a port": {"n1 n3", "", "n1", "0-8191 n2 n3, 8192-16383 n3 n2", "0-8191 n2, 8192-16383 n3"},
-		"this node is cut off":    {"n1 n3", "n1 n3", "", "0-8191 n2, 8192-16383 n2", "0-8191 n1 n2, 8192-16383 n3"},
+		"this node is cut off":    {"n1 n3", "n1 n3", "", "0-8191 n2, 8192-16383 n2", "0-8191 n1, 8192-16383 n3"},
 		"this node has no port":   {"n1 n3", "", "n2", "", ""},
 	} {
 		m, known := clusterLedBy(op.XXHash, strings.Fields(tc.leaders)...)
@@ -153,7 +154,7 @@ func TestARangeListsAPortForEachReplica(t *testing.T) {
 		"an old card":    {n3: roster.Member{Ready: true, Ports: portrange.Table{2, 9, 0}}, want: "7000 of n2 online, 7002 of n1 online"},
 		"starting":       {n3: roster.Member{Ports: portrange.Table{1, 2}}, want: "7000 of n1 loading, 7001 of n2 loading"},
 		"down":           {n3: roster.Member{Down: true, Ports: portrange.Table{1, 2}}, want: "7000 of n1 fail, 7001 of n2 fail"},
-		"a single port":  {n3: roster.Member{Ready: true}, want: "7000 of n1 online"},
+		"a single port":  {n3: roster.Member{Ready: true}, want: "7000 of n3 online"},
 		"leaving":        {roster.Member{Ready: true, Ports: portrange.Table{1, 2}}, func(m *placement.Map) { m.Nodes[2].State = placement.Leaving }, ""},
 		"a cold replica": {roster.Member{Ready: true, Ports: portrange.Table{1, 2}}, func(m *placement.Map) { m.Groups[0].Cold = []string{"n3"} }, "7001 of n2 online"},
 	} {
@@ -169,7 +170,7 @@ func TestARangeListsAPortForEachReplica(t *testing.T) {
 		var ports []string
 		for _, port := range NewView(m, known, Port{Node: "n1", Cluster: true}).members {
 			if port.Node == "n3" {
-				ports = append(ports, fmt.Sprint(port.number, " of ", port.master.Node, " ", port.health()))
+				ports = append(ports, fmt.Sprint(port.number, " of ", cmp.Or(port.master, port).Node, " ", port.health()))
 			}
 		}
 		if got := strings.Join(ports, ", "); got != tc.want {
