@@ -38,13 +38,17 @@ func (p javaProfile) jedis() []client {
 		short = []mode{sentinelMode, rangeMode}
 	}
 	stalls := stallFrom(drain, javaPipelines) // they never reload the slot table
+	var replicaStalls map[string]fault
+	if p.name == olderJava.name {
+		replicaStalls = map[string]fault{"reads": drain} // it never forgets a replica
+	}
 	return []client{
 		{name: defaults, modes: []mode{portMode}, activities: javaPipelines, waitsOut: allOutages, stalls: stalls, errorFree: []fault{move, split}},
 		{name: defaults, modes: []mode{rangeMode}, short: short, activities: javaPipelines, waitsOut: allOutages, stalls: stalls},
 		{name: defaults, modes: sentinelOnly, short: short, activities: slices.Concat(javaCalls, javaPipelines)},
 		{name: defaults, modes: clusterModes, short: short, activities: javaCalls, errorFree: []fault{move, split, drain}},
 		{name: defaults, modes: allModes, short: short, activities: subscriptions, waitsOut: silence},
-		{name: documented, modes: clusterModes, activities: slices.Concat(javaCalls, javaPipelines)},
+		{name: documented, modes: clusterModes, activities: slices.Concat(javaCalls, javaPipelines), stalls: replicaStalls},
 		{name: documented, modes: clusterModes, activities: subscriptions, waitsOut: silence},
 	}
 }
@@ -58,7 +62,13 @@ func (p javaProfile) lettuce() []client {
 	)
 }
 
-func (p javaProfile) spring() []client { return p.onLettuce("spring", springCalls) }
+// Spring clears a cache at all masters, also at a failed one. A range lists that as a replica. The later row of an activity counts.
+func (p javaProfile) spring() []client {
+	_, documented := p.clientNames("spring")
+	return append(p.onLettuce("spring", springCalls),
+		client{name: documented, modes: []mode{portMode}, activities: []string{"cache"}, waitsOut: allOutages},
+	)
+}
 
 // onLettuce returns the rows that Lettuce and Spring share. By default, a command waits for a minute.
 func (p javaProfile) onLettuce(library string, calls []string) []client {
@@ -81,10 +91,14 @@ func (p javaProfile) onLettuce(library string, calls []string) []client {
 // Redisson loses a sharded topic whose slot migrates.
 func (p javaProfile) redisson() (rows []client) {
 	defaults, documented := p.clientNames("redisson")
+	atPort := stallFrom(move, javaShardNews)
+	if p.name == olderJava.name {
+		atPort["messages"] = move // it subscribes again before its UNSUBSCRIBE is done
+	}
 	for _, name := range []string{defaults, documented} {
 		rows = append(rows,
 			client{name: name, modes: []mode{sentinelMode, rangeMode}, activities: javaActivities, stalls: stallFrom(split, javaShardNews)},
-			client{name: name, modes: []mode{portMode}, activities: javaActivities, stalls: stallFrom(move, javaShardNews)},
+			client{name: name, modes: []mode{portMode}, activities: javaActivities, stalls: atPort},
 		)
 	}
 	return rows
