@@ -3,7 +3,7 @@ package redisclients
 import "slices"
 
 // These tables say what TestRecovery demands of each Java client. A client has several rows if its modes or activities differ.
-// Redis causes the same stalls.
+// Redis causes the same stalls, unless a comment says otherwise.
 
 var (
 	sentinelOnly = []mode{sentinelMode}
@@ -93,7 +93,7 @@ func (p javaProfile) redisson() (rows []client) {
 	defaults, documented := p.clientNames("redisson")
 	atPort := stallFrom(move, javaShardNews)
 	if p.name == olderJava.name {
-		atPort["messages"] = move // it subscribes again before its UNSUBSCRIBE is done
+		atPort["messages"] = move // a known fault of the single port: it recovers in a range, and with Redis
 	}
 	for _, name := range []string{defaults, documented} {
 		rows = append(rows,
