@@ -106,7 +106,9 @@ func (w *DiskWatch) Run(ctx context.Context) {
 // check takes one sample. cpuWait is how long the goroutine had to wait for the CPU. Writes wait as long, several times each.
 func (w *DiskWatch) check(ctx context.Context, cpuWait time.Duration) {
 	began := time.Now()
+	lateness := startTimer(samplePeriod)
 	took, ok := w.sample()
+	cpuWait += lateness()
 	if !ok {
 		return
 	}
@@ -123,6 +125,20 @@ func (w *DiskWatch) check(ctx context.Context, cpuWait time.Duration) {
 	}
 	w.streak = nil
 	w.compare(ctx, took)
+}
+
+// startTimer returns a function that stops the timer, and says how late it was. That shows a pause of the process during a probe.
+func startTimer(after time.Duration) (lateness func() time.Duration) {
+	due := time.Now().Add(after)
+	fired := make(chan time.Duration, 1)
+	timer := time.AfterFunc(after, func() { fired <- time.Since(due) })
+	return func() time.Duration {
+		stopped := timer.Stop()
+		if stopped {
+			return max(time.Since(due), 0)
+		}
+		return <-fired
+	}
 }
 
 // sample returns false if the disk is idle, and not under suspicion.
