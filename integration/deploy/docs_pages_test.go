@@ -26,6 +26,9 @@ var notRun = []string{
 	"make bench",  // takes minutes
 	"apt install", // changes the machine; see TestDebianPackage
 	"systemctl",   // changes the machine; see TestDebianPackage
+	"keytool",     // needs Java; the Java programs of TestRecovery build the same trust store
+	"java ",       // needs the reader's program
+	"go -C",       // runs tests for minutes
 	"editor",      // needs a person
 	"scp",         // needs another machine
 	"docker",      // needs a daemon and a registry
