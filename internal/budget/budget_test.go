@@ -189,15 +189,14 @@ func TestAProcessOverItsLimitReturnsMemory(t *testing.T) {
 	b := New(10 * mib)
 	b.Garbage = 250
 	a := b.Open(nil)
-	for _, want := range []uint32{0, 1} {
+	b.Litter(mib) // shows the collection. At this limit, the runtime may begin it first, and not count it as forced
+	for _, want := range []int64{mib, 0} {
 		a.Add(3 * mib)
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
 		if err := a.Await(mib); err != nil {
 			t.Fatal(err)
 		}
-		if runtime.ReadMemStats(&after); after.NumForcedGC-before.NumForcedGC != want {
-			t.Errorf("%d bytes are held: %d collections, want %d", a.Held(), after.NumForcedGC-before.NumForcedGC, want)
+		if got := b.returned.Load(); got != want {
+			t.Errorf("%d bytes are held: %d bytes of garbage are left, want %d", a.Held(), got, want)
 		}
 	}
 }
