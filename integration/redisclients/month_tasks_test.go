@@ -59,6 +59,7 @@ func insertAnywhere(random *rand.Rand, plan []monthTask, task monthTask) []month
 func (m *month) upgrade() {
 	m.program = m.current
 	for _, i := range m.random.Perm(len(m.nodes)) {
+		m.logInEverywhere()
 		m.nodes[i].process.Kill()
 		m.start(m.nodes[i])
 		m.awaitHealth()
@@ -72,6 +73,14 @@ func (m *month) upgrade() {
 		if *monthWeeks > 1 || writer.name == "rueidis" {
 			m.writers = append(m.writers, m.begin(library{name: writer.name, work: writer.work})...)
 		}
+	}
+}
+
+// logInEverywhere makes each node remember the passwords. Until then, 1.1.0 computes a slow hash for each login, and refuses one that
+// has waited for 2 s. That error ends Celery's worker.
+func (m *month) logInEverywhere() {
+	for _, n := range m.nodes {
+		eventually(m.t, n.id+" accepts the workers' password", func() error { return m.do(n, "AUTH", m.app.user, m.app.password).Err() })
 	}
 }
 

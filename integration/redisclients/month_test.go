@@ -117,6 +117,7 @@ func startMonth(t *testing.T, seed uint64) *month {
 	m.app.user = "app"
 	m.app.password = "the-password-of-workers"
 	m.administer("ACL", "SETUSER", m.app.user, "on", ">"+m.app.password, "~*", "&*", "+@all")
+	m.logInEverywhere()
 	m.password.Store(new(m.admin.password))
 	m.workers = m.begin(library{name: "Celery", work: python("celery_sentinel.py")}, library{name: "BullMQ", work: nodeJS("bullmq-sentinel.js")})
 	m.writers = m.begin(library{name: "rueidis without a cache", work: rueidisWriter(func(o *rueidis.ClientOption) {
