@@ -3,7 +3,7 @@ package redisclients
 import "slices"
 
 // These tables say what TestRecovery demands of each Java client. A client has several rows if its modes or activities differ.
-// Redis causes the same stalls, unless a comment says otherwise.
+// Redis causes the same stalls.
 
 var (
 	sentinelOnly = []mode{sentinelMode}
@@ -88,14 +88,13 @@ func (p javaProfile) onLettuce(library string, calls []string) []client {
 	}
 }
 
-// Redisson loses a sharded topic whose slot migrates.
+// Redisson loses a sharded topic whose slot migrates. If a master trades slots between two scans, it can also lose a topic, or that master.
 func (p javaProfile) redisson() (rows []client) {
 	defaults, documented := p.clientNames("redisson")
-	atPort := stallFrom(move, javaShardNews)
-	if p.name == olderJava.name {
-		atPort["messages"] = move // a known fault of the single port: it recovers in a range, and with Redis
-	}
+	lostInTrades := map[string][]string{defaults: javaActivities, documented: javaNews}
 	for _, name := range []string{defaults, documented} {
+		atPort := stallFrom(split, lostInTrades[name])
+		atPort["shard-messages"] = move
 		rows = append(rows,
 			client{name: name, modes: []mode{sentinelMode, rangeMode}, activities: javaActivities, stalls: stallFrom(split, javaShardNews)},
 			client{name: name, modes: []mode{portMode}, activities: javaActivities, stalls: atPort},

@@ -28,14 +28,14 @@ type redisServers struct {
 }
 
 func startControl(t *testing.T, m mode) system {
-	if m == portMode {
-		t.Skip("Redis Cluster runs in the mode range")
-	}
 	f := newFleet(t, cluster.Program(t))
 	f.run("cert", "node", "redis", cluster.Localhost)
 	servers := redisServers{t: t, admin: f.admin, certs: filepath.Join(f.dir, "certs", "node-redis")}
 	if m == sentinelMode {
 		return startRedisSentinel(servers)
+	}
+	if m == portMode {
+		return rebalancedRedis{startRedisCluster(servers)}
 	}
 	return startRedisCluster(servers)
 }
