@@ -126,6 +126,7 @@ func TestChart(t *testing.T) {
 	}
 	p.Connect()
 	p.checkPlainRedisNeedsThePassword()
+	suite.Eventually(t, "the range lists a master and its replicas", p.checkRange)
 	stop := p.write()
 	for i := range p.Nodes {
 		n := p.Nodes[len(p.Nodes)-1-i] // in the order of Kubernetes
@@ -233,6 +234,22 @@ func (p *pods) checkPlainRedisNeedsThePassword() {
 	if !strings.HasPrefix(string(got), "-NOAUTH") || !strings.HasSuffix(string(got), "+OK\r\n$-1\r\n+OK\r\n") {
 		p.T.Errorf("got %q, want NOAUTH, and then a login", got)
 	}
+}
+
+func (p *pods) checkRange() error {
+	seed, _, _ := strings.Cut(p.addresses["ringraft-0.ringraft-nodes.default.svc:7000-7001"], "-")
+	conn, err := net.Dial("tcp", seed)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, "AUTH redispassword\r\nCLUSTER NODES\r\nQUIT\r\n")
+	got, _ := io.ReadAll(conn)
+	masters := strings.Count(string(got), "master ")
+	if masters == 0 || strings.Count(string(got), "slave ") != 2*masters {
+		return fmt.Errorf("the nodes are %q", got)
+	}
+	return nil
 }
 
 // loseVolumes empties one pod, which needs no command. Then it empties two, and follows the manual.
@@ -387,9 +404,10 @@ func newPods(t *testing.T, spec podSpec) *pods {
 	if err != nil {
 		t.Fatal(err)
 	}
+	ports := cluster.ReservePorts(t)
 	for _, i := range []string{"0", "1", "2", "3", "witness-0"} {
-		addresses := livecluster.FreeAddresses(t, 6)
-		for j, port := range []string{"7401", "7411", "6379", "26379", "7431", "7441"} {
+		addresses := append(livecluster.FreeAddresses(t, 6), ports.NextAddress()+"-"+ports.Next())
+		for j, port := range []string{"7401", "7411", "6379", "26379", "7431", "7441", "7000-7001"} {
 			p.addresses[fmt.Sprintf("ringraft-%s.ringraft-nodes.default.svc:%s", i, port)] = addresses[j]
 		}
 	}

@@ -5,3 +5,4 @@ users:
 serviceMonitor: {enabled: true}
 password: {secret: redis}
 redisTLS: {enabled: false}
+redisCluster: {enabled: true, ports: 2}
