@@ -5,11 +5,13 @@ import (
 	"math/bits"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/striped"
 )
 
 // Counts are the calls of one operation since the start or the last Reset.
 type Counts struct {
-	Calls    atomic.Int64
+	Calls    striped.Counter
 	Rejected atomic.Int64 // not carried out; they are not in Calls
 	Failed   atomic.Int64 // the part of Calls that had an error
 
@@ -100,7 +102,8 @@ func powerOf(class int) int { return bits.Len64(max(longest(class), 1) - 1) }
 
 // Reset sets all counts to 0.
 func (c *Counts) Reset() {
-	for _, n := range []*atomic.Int64{&c.Calls, &c.Rejected, &c.Failed, &c.nanos} {
+	c.Calls.Reset()
+	for _, n := range []*atomic.Int64{&c.Rejected, &c.Failed, &c.nanos} {
 		n.Store(0)
 	}
 	for i := range c.times {
