@@ -137,7 +137,9 @@ type sparse struct {
 	there  int64 // chunks
 }
 
-func (s *sparse) get(i uint32) uint32 { return s.chunks[i/chunkLen][i%chunkLen] }
+func (s *sparse) get(i uint32) uint32 { return *s.at(i) }
+
+func (s *sparse) at(i uint32) *uint32 { return &s.chunks[i/chunkLen][i%chunkLen] }
 
 // find is get for a node that may have none. It returns 0 then.
 func (s *sparse) find(i uint32) uint32 {

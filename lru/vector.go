@@ -18,7 +18,16 @@ type vector[T any] struct {
 }
 
 // at returns the element i, for which fit has made room. It stays where it is.
-func (v *vector[T]) at(i uint32) *T { return &v.chunks[i/chunkLen][i%chunkLen] }
+func (v *vector[T]) at(i uint32) *T { return elementOf(v.chunks, i) }
+
+// elementOf compares the chunk with nil. The compiler's own check would load its first byte, which is seldom in the processor's cache.
+func elementOf[T any](chunks []*[chunkLen]T, i uint32) *T {
+	chunk := chunks[i/chunkLen]
+	if chunk == nil {
+		panic("lru: an element has no chunk")
+	}
+	return &chunk[i%chunkLen]
+}
 
 // fit makes room for length elements, and lets go of pieces that they don't need, but
 // for a chunk, so that a length that goes up and down by one allocates nothing.
