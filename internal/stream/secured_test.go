@@ -201,3 +201,26 @@ func TestAnswersToKeyUpdatesDoNotPileUp(t *testing.T) {
 	}
 	t.Errorf("%d bytes are gathered; want an error before that", len(w.out))
 }
+
+func TestReadNowFindsWhatTLSHasBuffered(t *testing.T) {
+	t.Parallel()
+	near, far := secured(t)
+	socket := NewSocket(far)
+	if socket.Raw() == nil {
+		t.Skip("this system has no direct sockets")
+	}
+	buffer := make([]byte, 10)
+	if _, err := io.WriteString(near, "abcdef"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.ReadFull(socket, buffer[:2]); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"cdef", ""} {
+		hides := socket.Hides()
+		got := string(buffer[:socket.ReadNow(buffer)])
+		if got != want || hides != (want != "") {
+			t.Errorf("got %q, hidden: %v; want %q", got, hides, want)
+		}
+	}
+}

@@ -61,7 +61,7 @@ func (l *lender) lendIfBusy() {
 		return
 	}
 	c.pipeline.Flush()
-	if c.pipeline.Halted() {
+	if c.pipeline.Halted() || c.socket.Hides() {
 		return
 	}
 	c.replies.Send()
@@ -79,7 +79,7 @@ func (l *lender) sessionIsSimple() bool {
 	s := l.conn.session
 	asksLeader := l.conn.server.cfg.Cluster.Served(s.Options.Level) == op.Linearizable
 	limited := !s.User().MayAll() && s.User().Rationed()
-	return !asksLeader && !limited && !s.InMulti() && s.Tracking == nil
+	return !asksLeader && !limited && !s.InMulti()
 }
 
 func (l *lender) lend() {
@@ -196,7 +196,7 @@ func (l *lender) dispatchNext(at *arrival) (found, simple bool) {
 		return false, false
 	}
 	cmd := c.server.catalog.Find(args[0])
-	if cmd == nil || !c.server.table[cmd.ID].isSimple() {
+	if cmd == nil || !c.server.table[cmd.ID].isSimple() || c.session.Tracking != nil { // a tracked step may block
 		return true, false
 	}
 	c.input.Accept(args, size)

@@ -2,8 +2,10 @@ package resp
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"runtime/debug"
@@ -13,6 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/testkit/issuer"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -22,6 +27,7 @@ type loopRig struct {
 	node    *testNode
 	addr    string
 	inLoops atomic.Int64
+	tls     *tls.Config // of its clients, or nil
 }
 
 func newLoopRig(t *testing.T, cfg ServerConfig) *loopRig {
@@ -41,6 +47,10 @@ func newLoopRig(t *testing.T, cfg ServerConfig) *loopRig {
 func (r *loopRig) dialLent(t *testing.T) *testClient {
 	t.Helper()
 	c := dial(t, r.addr)
+	if r.tls != nil {
+		c.conn = tls.Client(c.conn, r.tls)
+		c.in.Reset(c.conn)
+	}
 	goal := r.inLoops.Load() + usefulReads
 	for deadline := time.Now().Add(answerPatience); r.inLoops.Load() < goal; {
 		if time.Now().After(deadline) {
@@ -55,9 +65,29 @@ func (r *loopRig) holdWrites() {
 	r.node.setHold(func(req op.Request) bool { return !op.Has(req.Op, op.ReadOnly) })
 }
 
+func newSecuredLoopRig(t *testing.T) *loopRig {
+	logger := slog.New(slog.DiscardHandler)
+	dir, err := certs.Open(issuer.New(t).Issue(certs.Name{Node: "n1"}, time.Hour), logger)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	secured := &stream.TLS{Config: dir.Peers(), Logger: logger}
+	r := newLoopRig(t, ServerConfig{Listener: secured.Listen(listener)})
+	r.tls = dir.Peers()
+	return r
+}
+
 func TestLentConnectionsGetTheirRepliesInOrder(t *testing.T) {
 	t.Parallel()
-	r := newLoopRig(t, ServerConfig{})
+	t.Run("plain", func(t *testing.T) { newLoopRig(t, ServerConfig{}).checkOrder(t) })
+	t.Run("TLS", func(t *testing.T) { newSecuredLoopRig(t).checkOrder(t) })
+}
+
+func (r *loopRig) checkOrder(t *testing.T) {
 	var clients sync.WaitGroup
 	for seed := range uint64(8) {
 		c := r.dialLent(t)
