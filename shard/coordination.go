@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/group"
+	"github.com/ringraft/ringraft/shard/internal/reads"
 	"github.com/ringraft/ringraft/shard/internal/txn"
 	"github.com/ringraft/ringraft/shard/internal/writes"
 )
@@ -37,6 +38,7 @@ func (n *Node) coordinate(m *placement.Map, o op.Txn) op.Result {
 // localFollowers is txn.Followers.
 type localFollowers struct {
 	group   func(id uint64) *group.Group
+	reads   func(id uint64) *reads.Replica
 	forward func(ctx context.Context, node string, req op.Request) op.Result
 }
 
@@ -70,6 +72,9 @@ func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(g.Raft.LeaderContext(), cancel)()
+	if r := l.reads(prepared.Group); r != nil {
+		r.NoteReader()
+	}
 	if err := g.FSM.Wait(ctx, prepared.Index); err != nil {
 		return g.FSM.Shown(), false
 	}

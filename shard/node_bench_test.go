@@ -2,6 +2,8 @@ package shard_test
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -141,6 +143,69 @@ func BenchmarkLookUp(b *testing.B) {
 				}
 				b.ReportMetric(float64(cpu()-before)/float64(b.N*together), "cpu-ns/read")
 			})
+		}
+	}
+}
+
+// BenchmarkParallelReaders has a reader of bursts on each processor. Run it with -cpu 1,2,4,8: the time per burst should fall in proportion.
+func BenchmarkParallelReaders(b *testing.B) {
+	const together = 16
+	keys := make([][]byte, 100_000)
+	for i := range keys {
+		keys[i] = fmt.Append(nil, "key:", i)
+	}
+	n := startLone(b, 1)
+	for some := range slices.Chunk(keys, op.MaxKeys) {
+		setAll(b, n, some)
+	}
+	read := func(turns *testing.PB) {
+		asked := make([]op.Lookup, together)
+		for turns.Next() {
+			for i := range asked {
+				key := keys[rand.IntN(len(keys))]
+				asked[i] = op.Lookup{Key: key, Slot: op.SlotOf(key), Fresh: true}
+			}
+			lookUpAll(n, asked)
+		}
+	}
+	b.Run("alone", func(b *testing.B) { b.RunParallel(read) })
+	b.Run("beside a writer", func(b *testing.B) {
+		var writer sync.WaitGroup
+		var ended atomic.Bool
+		writer.Go(func() {
+			for !ended.Load() {
+				setAll(b, n, keys[rand.IntN(len(keys)-together):][:together])
+			}
+		})
+		b.RunParallel(read)
+		ended.Store(true)
+		writer.Wait()
+	})
+}
+
+func setAll(b *testing.B, n *shard.Node, keys [][]byte) {
+	var answers replies
+	answers.Add(len(keys))
+	for _, key := range keys {
+		set := op.Set{Key: key, Value: make([]byte, 128)}
+		n.Serve(op.Request{Op: set, Raw: op.AppendCommand(nil, op.Command{Op: set})}, &answers)
+	}
+	answers.Wait()
+	if err := answers.failed.Load(); err != nil {
+		b.Error(err)
+	}
+}
+
+// lookUpAll sends a request for each read at which a burst stops, as a connection does.
+func lookUpAll(n *shard.Node, asked []op.Lookup) {
+	for len(asked) > 0 {
+		asked = asked[n.LookUp(asked, func(int, *op.Result) bool { return true }):]
+		if len(asked) > 0 {
+			var answer replies
+			answer.Add(1)
+			n.Serve(op.Request{Op: op.Get{Key: asked[0].Key}, Level: op.Fresh}, &answer)
+			answer.Wait()
+			asked = asked[1:]
 		}
 	}
 }

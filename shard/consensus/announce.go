@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -13,6 +14,12 @@ import (
 // announceWait is how long a leader waits for more entries. Their messages would also tell
 // followers what is committed. If no entry comes, it sends an announcement.
 const announceWait = 5 * time.Millisecond
+
+// lateAnnounceWait takes its place for a follower that nobody reads.
+const lateAnnounceWait = 100 * time.Millisecond
+
+// urgentFor is how long a follower counts as read after it has asked for an announcement. Its request can overtake an older answer.
+const urgentFor = time.Second
 
 // announceTries is how often to repeat an announcement that a follower refuses because it does not
 // have the entry yet. This happens if both wait for a new connection. Each pause is twice as long
@@ -32,22 +39,39 @@ type announcer struct {
 	others    func() []raft.Server // followers, voting or not
 	lastIndex func() uint64        // returns the last index of the log
 
-	mu      sync.Mutex
-	last    entryID
-	at      time.Time // when last was committed
-	armed   *time.Timer
-	sending map[raft.ServerID]bool
+	mu        sync.Mutex
+	last      entryID
+	at        time.Time // when last was committed
+	timer     *time.Timer
+	due       time.Time     // of the timer; zero unless it runs
+	wait      time.Duration // the shortest of all followers, or less
+	followers map[raft.ServerID]*listener
 
 	work tasks.Group
 	ctx  context.Context
 	stop context.CancelFunc
 }
 
+// listener is a follower as its announcer sees it.
+type listener struct {
+	unread  bool // as of its last answer to an append
+	askedAt time.Time
+	told    entryID
+	sending bool
+}
+
+func (l *listener) wait() time.Duration {
+	if l.unread && time.Since(l.askedAt) > urgentFor {
+		return lateAnnounceWait
+	}
+	return announceWait
+}
+
 // entryID is the index and term of a committed entry.
 type entryID struct{ index, term uint64 }
 
 func newAnnouncer(t raft.Transport, self raft.ServerID, others func() []raft.Server, lastIndex func() uint64) *announcer {
-	n := &announcer{transport: t, self: self, others: others, lastIndex: lastIndex, sending: map[raft.ServerID]bool{}}
+	n := &announcer{transport: t, self: self, others: others, lastIndex: lastIndex, wait: announceWait, followers: map[raft.ServerID]*listener{}}
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	return n
 }
@@ -57,47 +81,82 @@ func (n *announcer) committed(e entryID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.last, n.at = e, time.Now()
-	n.armLocked(announceWait)
+	n.armLocked(n.wait)
 }
 
+// armLocked lets fire run after a wait, or earlier.
 func (n *announcer) armLocked(wait time.Duration) {
-	if n.armed == nil && n.ctx.Err() == nil {
-		n.armed = time.AfterFunc(wait, n.fire)
+	due := time.Now().Add(wait)
+	if n.ctx.Err() != nil || !n.due.IsZero() && !due.Before(n.due) {
+		return
+	}
+	n.due = due
+	if n.timer == nil {
+		n.timer = time.AfterFunc(wait, n.fire)
+	} else {
+		n.timer.Reset(wait)
 	}
 }
 
-// fire sends an announcement if the burst is over.
+// fire sends the announcement to the followers whose wait is over.
 func (n *announcer) fire() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.armed = nil
-	switch left := announceWait - time.Since(n.at); {
-	case left > 0:
-		n.armLocked(left)
-	case n.lastIndex() == n.last.index: // otherwise there are newer entries, which tell followers too
-		n.sendLocked()
+	n.due = time.Time{}
+	others := n.others()
+	maps.DeleteFunc(n.followers, func(id raft.ServerID, _ *listener) bool { return !hasID(others, id) })
+	n.wait = lateAnnounceWait
+	last := n.last
+	for _, s := range others {
+		l := n.listenerLocked(s.ID)
+		n.wait = min(n.wait, l.wait())
+		left := l.wait() - time.Since(n.at)
+		switch {
+		case l.sending, l.told == last:
+		case left > 0:
+			n.armLocked(left)
+		case n.lastIndex() == last.index: // otherwise there are newer entries, which tell followers too
+			l.told = last
+			l.sending = n.work.Start(func() { n.send(s, l, last) })
+		}
 	}
 }
 
-// sendLocked sends the announcement to all followers that do not have one in progress.
-func (n *announcer) sendLocked() {
-	for _, s := range n.others() {
-		if n.sending[s.ID] {
-			continue
-		}
-		last := n.last
-		n.sending[s.ID] = n.work.Start(func() { n.send(s, last) })
+func (n *announcer) listenerLocked(id raft.ServerID) *listener {
+	if n.followers[id] == nil {
+		n.followers[id] = new(listener)
+	}
+	return n.followers[id]
+}
+
+// unreadReporter is a transport that tells a leader with each stored append whether nobody reads the follower. It uses the answer's
+// NoRetryBackoff, which Raft heeds only in a refusal. So older releases ignore it, and count as read.
+type unreadReporter interface{ ReportUnread(unread func() bool) }
+
+// noteStored takes a follower's answer to an append that it has stored.
+func (n *announcer) noteStored(id raft.ServerID, answer *raft.AppendEntriesResponse) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l := n.listenerLocked(id)
+	waitedLong := l.unread || n.wait > announceWait
+	l.unread = answer.NoRetryBackoff
+	if waitedLong && !l.unread {
+		n.wait = announceWait
+		n.armLocked(announceWait - time.Since(n.at))
 	}
 }
 
 // Announce tells the replica on a node now what is committed, because somebody waits for that there.
-func (r *Replica) Announce(node string) {
-	n := r.announcer
+func (r *Replica) Announce(node string) { r.announcer.announceTo(node) }
+
+func (n *announcer) announceTo(node string) {
 	n.mu.Lock()
+	defer n.mu.Unlock()
 	last := n.last
-	n.mu.Unlock()
 	for _, s := range n.others() {
 		if nodeOf(s.ID) == node && last.index != 0 {
+			n.listenerLocked(s.ID).askedAt = time.Now()
+			n.wait = announceWait
 			n.work.Start(func() { n.refused(s, last) })
 		}
 	}
@@ -105,12 +164,12 @@ func (r *Replica) Announce(node string) {
 
 // send sends an announcement, within the transport's time limits. If it is lost, Raft tells the
 // follower later.
-func (n *announcer) send(to raft.Server, e entryID) {
+func (n *announcer) send(to raft.Server, l *listener, e entryID) {
 	for try := 0; try < announceTries && n.refused(to, e) && n.stands(e, announceWait<<try); try++ {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	delete(n.sending, to.ID)
+	l.sending = false
 	if n.last != e {
 		n.armLocked(announceWait) // perhaps a newer entry was committed meanwhile, of which this follower was not told
 	}

@@ -158,3 +158,38 @@ func TestRefusedAnnouncementsAreRepeated(t *testing.T) {
 		})
 	}
 }
+
+func TestUnreadFollowersAreToldLate(t *testing.T) {
+	const ms = time.Millisecond
+	const follower = "n2/1/1"
+	for name, tc := range map[string]struct {
+		meanwhile func(*announcer) // 50 ms after the last of ten commits, which is at 100 ms
+		first     time.Duration
+	}{
+		"nobody reads":        {func(*announcer) {}, 200 * ms},
+		"it asks":             {func(n *announcer) { n.announceTo("n2") }, 150 * ms},
+		"it reports a reader": {func(n *announcer) { n.noteStored(follower, new(raft.AppendEntriesResponse)) }, 150 * ms},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				tr := new(announceTransport)
+				followers := []raft.Server{{ID: follower}, {ID: "n3/1/1"}}
+				n := newAnnouncer(tr, "n1/1/1", func() []raft.Server { return followers }, func() uint64 { return 7 })
+				defer n.close()
+				for term := range uint64(10) {
+					time.Sleep(10 * ms)
+					n.noteStored(follower, &raft.AppendEntriesResponse{NoRetryBackoff: true})
+					n.committed(entryID{7, 1 + term})
+				}
+				time.Sleep(50 * ms)
+				tc.meanwhile(n)
+				time.Sleep(time.Second)
+				all := tr.all()
+				first := slices.IndexFunc(all, func(s sentAnnouncement) bool { return s.to == follower })
+				if first != 10 || all[first].after != tc.first {
+					t.Errorf("sent %+v, want ten to the other follower, and the next one after %v", all, tc.first)
+				}
+			})
+		})
+	}
+}

@@ -194,8 +194,9 @@ func TestSimAReplayFindsTheWrongOfTwoStates(t *testing.T) {
 				glitch.Store(true)
 				c.Do(op.Set{Key: key, Value: value}, op.Local)
 				time.Sleep(50 * time.Millisecond)
+				got := c.At(bad, op.Get{Key: key}, op.Local).Value // the follower applies the write for its reader
 				glitch.Store(false)
-				if got := c.At(bad, op.Get{Key: key}, op.Local).Value; len(got) == 0 || bytes.Equal(got, value) {
+				if len(got) == 0 || bytes.Equal(got, value) {
 					t.Fatalf("%s has %q, want a wrong value", bad, got)
 				}
 				if role == "leader" {

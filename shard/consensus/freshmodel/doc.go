@@ -29,6 +29,8 @@
 //     notes the committed index in place of the released one. A lease then begins a little later.
 //   - apply: a replica applies at once what a leader has told it to be committed. All other entries
 //     wait for the disk and the holders, also if the replica leads no longer.
+//   - announce: a follower may learn of a commit any time later, also after leases have ended and
+//     begun. So a leader can delay the announcement for followers that nobody reads.
 //   - succeed: a new leader treats all others as holders. It asks a majority which older terms they
 //     have confirmed, and when. It waits for the length of a lease after the latest of these times. A
 //     voter notes the time, and then looks at its term and confirms. A leader notes its own questions.

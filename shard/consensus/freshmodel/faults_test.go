@@ -16,6 +16,7 @@ const (
 	oldClock
 	unreadyPasses
 	followerPasses
+	announcementAssumed
 
 	leaseForever
 	slowClock
@@ -97,6 +98,7 @@ var faults = []struct {
 	{oldClock, "read", "a read trusts a lease that was found before the read began", group{readers: atB, writes: 1, terms: 1, span: 1}},
 	{unreadyPasses, "pass", "a leader trusts its commit index before it has released an entry of its term", group{readers: atB, writes: 1, terms: 2, span: 1, still: true}},
 	{followerPasses, "pass", "a replica that leads no longer trusts its commit index", group{readers: atA, writes: 1, terms: 2, span: 1, still: true}},
+	{announcementAssumed, "announce", "a follower takes a new lease for a sign that it was told of all commits", group{readers: atB, writes: 1, terms: 1, span: 2}},
 
 	{leaseForever, "lease", "a lease never ends", group{readers: atB, writes: 1, terms: 1, span: 2}},
 	{slowClock, "lease", "a lease lasts a tick longer than others wait for it", group{readers: atB, writes: 1, terms: 1, span: 2}},

@@ -171,6 +171,9 @@ func (g *group) confirmLate(s state, a int, then then) {
 func (g *group) take(s *state, a int) bool {
 	r := &s.r[a]
 	q := r.question
+	if g.fault == announcementAssumed && !r.leads {
+		q.index = 0
+	}
 	if r.applied < q.index || !g.answer(s, a, allKeys, q.need) {
 		return false
 	}

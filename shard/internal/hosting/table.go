@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/backup"
@@ -24,12 +25,19 @@ type Table struct {
 	active  map[uint64]*Replica // they serve requests
 	standby map[uint64]*Replica // they serve nobody: they are cold, or join their group
 	closed  bool                // both maps stay empty
+
+	serving atomic.Pointer[map[uint64]*Replica] // a copy of active, so that requests share no lock
 }
 
 // NewTable returns an empty table.
 func NewTable(current func() *placement.Map) *Table {
-	return &Table{current: current, active: map[uint64]*Replica{}, standby: map[uint64]*Replica{}}
+	t := &Table{current: current, active: map[uint64]*Replica{}, standby: map[uint64]*Replica{}}
+	t.publishLocked()
+	return t
 }
+
+// publishLocked must follow each change of active.
+func (t *Table) publishLocked() { t.serving.Store(new(maps.Clone(t.active))) }
 
 // add returns false if the node is closed.
 func (t *Table) add(r *Replica) bool {
@@ -42,6 +50,7 @@ func (t *Table) add(r *Replica) bool {
 		t.standby[r.Group.ID] = r
 	default:
 		t.active[r.Group.ID] = r
+		t.publishLocked()
 	}
 	return true
 }
@@ -54,6 +63,7 @@ func (t *Table) Promote(m placement.Map) {
 		if r.Group.IsMemberIn(&m) && !r.Group.Raft.Cold() {
 			delete(t.standby, id)
 			t.active[id] = r
+			t.publishLocked()
 		}
 	}
 }
@@ -79,6 +89,7 @@ func (t *Table) removeLocked(id uint64) *Replica {
 	r := cmp.Or(t.active[id], t.standby[id])
 	delete(t.active, id)
 	delete(t.standby, id)
+	t.publishLocked()
 	return r
 }
 
@@ -89,6 +100,7 @@ func (t *Table) RemoveAll() []*Replica {
 	all := t.allLocked()
 	clear(t.active)
 	clear(t.standby)
+	t.publishLocked()
 	t.closed = true
 	return all
 }
@@ -129,11 +141,7 @@ func (t *Table) findLocked(id, generation uint64) *Replica {
 }
 
 // Serving returns the replica that serves a group's requests, or nil.
-func (t *Table) Serving(id uint64) *Replica {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	return t.active[id]
-}
+func (t *Table) Serving(id uint64) *Replica { return (*t.serving.Load())[id] }
 
 // Member returns the serving or cold replica of a group, or nil.
 func (t *Table) Member(id uint64) *Replica {
@@ -182,20 +190,6 @@ func (t *Table) BackupSource(id uint64) *backup.Source {
 // Reads returns the reader of a serving replica, or nil.
 func (t *Table) Reads(id uint64) *reads.Replica {
 	if r := t.Serving(id); r != nil {
-		return r.Reads
-	}
-	return nil
-}
-
-// RLock keeps the table as it is until RUnlock.
-func (t *Table) RLock() { t.mu.RLock() }
-
-// RUnlock undoes RLock.
-func (t *Table) RUnlock() { t.mu.RUnlock() }
-
-// ReadsLocked is Reads for a caller that holds the read lock.
-func (t *Table) ReadsLocked(id uint64) *reads.Replica {
-	if r := t.active[id]; r != nil {
 		return r.Reads
 	}
 	return nil

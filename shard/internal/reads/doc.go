@@ -11,6 +11,8 @@
 // Weaker levels need no lease (levels.go). A read may wait for a transaction (unfinished.go), or for a change (wait.go, arrivals.go).
 // It reports keys that would be evicted soon (touches.go). Scripts and transactions read through executor.go.
 //
+// A follower without readers learns of commits late, and its first reader makes up for that (audience.go).
+//
 // Package consensus grants the leases and confirms the leader.
 //
 // # Invariants

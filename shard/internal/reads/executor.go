@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
 
 // viewTimeout is how long View waits for entries. After that, it is faster to ask the leader.
@@ -18,6 +17,7 @@ func (rd *Reader) View(ctx context.Context, group uint64, key []byte, bound uint
 	if r == nil || !r.group.Raft.CaughtUp() {
 		return false
 	}
+	r.awaitLateCommit()
 	if r.group.FSM.Applied() < bound && r.freshness.received.Load() >= bound {
 		bound = min(bound, r.freshness.requiredIndex(r.group.Hash.SlotOf(key), key))
 	}
@@ -30,9 +30,7 @@ func (rd *Reader) View(ctx context.Context, group uint64, key []byte, bound uint
 	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
 	defer cancel()
 	defer r.group.Batcher.Urge()()
-	if leader := r.group.Raft.Leader(); leader != "" && leader != r.group.Self {
-		rd.askToAnnounce(ctx, leader, group) // without it, the announcement comes some ms later
-	}
+	r.askToAnnounce(ctx) // without it, the announcement comes some ms later
 	for r.group.FSM.Wait(ctx, bound) == nil {
 		ok, released := r.group.FSM.View(key, clock, r.hint, read)
 		if released == nil {
@@ -45,11 +43,6 @@ func (rd *Reader) View(ctx context.Context, group uint64, key []byte, bound uint
 		}
 	}
 	return false
-}
-
-// askToAnnounce does not wait for the answer, because an announcement may be on its way already.
-func (rd *Reader) askToAnnounce(ctx context.Context, leader string, group uint64) {
-	rd.Background.Start(func() { _ = rd.Peers.Ask(ctx, leader, peercall.Announce, group, new(bool)) })
 }
 
 // Stamp implements shard.Replicas.Stamp.
@@ -84,6 +77,7 @@ func (rd *Reader) CountKeys(ctx context.Context, group uint64, fresh bool, bound
 	if r == nil || !r.group.Raft.CaughtUp() {
 		return counts, false
 	}
+	r.awaitLateCommit()
 	if fresh {
 		index, leased := r.freshness.leasedIndex(time.Now(), bound)
 		if !leased {

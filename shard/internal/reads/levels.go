@@ -13,6 +13,17 @@ import (
 
 // Read answers o at its read level. See op.Request for the bound.
 func (r *Replica) Read(o op.Read, level op.Level, bound uint64, reply op.Replier) {
+	caughtUp := r.NoteReader()
+	postponed := caughtUp != nil && !ShowsLatest(level) && r.waiting.Start(func() {
+		<-caughtUp
+		r.readNow(o, level, bound, reply)
+	})
+	if !postponed {
+		r.readNow(o, level, bound, reply)
+	}
+}
+
+func (r *Replica) readNow(o op.Read, level op.Level, bound uint64, reply op.Replier) {
 	switch level {
 	case op.Bounded:
 		r.group.Raft.Within(time.Duration(bound)*time.Millisecond, func(fresh bool) {
