@@ -24,8 +24,13 @@ type EventNames struct {
 func (h Hash) AttachNames(n EventNames, number int) Attach {
 	return Attach{
 		Key:   AttachedKey(h.SlotOf(n.Key), NamesKind, binary.AppendUvarint(binary.BigEndian.AppendUint64(nil, xxhash.Sum64(n.Key)), uint64(number))),
-		Value: appendList(appendBool(appendBytes(nil, n.Key), n.Changed), n.Names, appendBytes),
+		Value: n.AppendTo(nil),
 	}
+}
+
+// AppendTo appends what [DecodeEventNames] reads.
+func (n EventNames) AppendTo(b []byte) []byte {
+	return appendList(appendBool(appendBytes(b, n.Key), n.Changed), n.Names, appendBytes)
 }
 
 // DecodeEventNames returns the names in the value of an event whose key is of NamesKind. They refer to its memory.

@@ -40,6 +40,9 @@ func forbids(o Op, u *asking) *Error {
 		}
 		return forbidsTxn(o.Txn, u)
 	case Series:
+		if o.hasNames() { // only a node can send them
+			return forbidsAny(o.Ops[1:], u)
+		}
 		return forbidsAny(o.Ops, u)
 	case Fenced:
 		if !u.Reads(o.Name) {

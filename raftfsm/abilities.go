@@ -18,6 +18,7 @@ type stateAbilities interface {
 	ability.Reader[op.Hash, op.GroupClock, op.Workspace]
 	ability.Writer
 	ability.Group[op.SetClock, op.Flush, op.NoteFlush, op.Write, op.Result, op.Overdraft, op.Error]
+	NameChange(namesKey, key, names []byte)
 }
 
 type viewAbilities interface {

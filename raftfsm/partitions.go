@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
+	"github.com/ringraft/ringraft/internal/sys/striped"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
@@ -54,7 +55,10 @@ type size struct {
 }
 
 // traffic is counted by this replica alone.
-type traffic struct{ hits, misses, evicted atomic.Uint64 }
+type traffic struct {
+	hits, misses striped.Counter
+	evicted      atomic.Uint64
+}
 
 type collectionID struct{ slot, id uint64 }
 
@@ -286,7 +290,7 @@ func (p *partitions) statuses() []rule.Status {
 	for i, x := range p.list {
 		all[i] = rule.Status{
 			Rule:    rule.Rule{Prefix: x.prefix, Evict: x.policy.String(), MaxBytes: x.quota},
-			Usage:   rule.Usage{Keys: x.keys, Bytes: x.bytes, Hits: x.hits.Load(), Misses: x.misses.Load(), Evicted: x.evicted.Load()},
+			Usage:   rule.Usage{Keys: x.keys, Bytes: x.bytes, Hits: uint64(x.hits.Load()), Misses: uint64(x.misses.Load()), Evicted: x.evicted.Load()},
 			Default: i == 0,
 		}
 	}

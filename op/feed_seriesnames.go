@@ -1,0 +1,59 @@
+package op
+
+import "bytes"
+
+// The operations of a [Series] run at the replicas, so their sender cannot know which keyspace events they cause. It lists those that each
+// one has if it changes its key. The replicas make [EventNames] of them. That needs feature level 59.
+
+// seriesNames is the name of that list. The names of [Hash.AttachNames] and [AttachMessages] are longer.
+const seriesNames = "series"
+
+// AttachSeriesNames returns the first operation of a series. lines has a line for each later one, with its names separated by spaces.
+// slot is any of the series.
+func AttachSeriesNames(slot uint16, lines []byte) Attach {
+	return Attach{Key: AttachedKey(slot, NamesKind, []byte(seriesNames)), Value: lines}
+}
+
+// eventNamer is a [State] with a feed.
+type eventNamer interface {
+	// NameChange sets the names for the next change of key, or none. namesKey is the key of their event.
+	NameChange(namesKey, key, names []byte)
+}
+
+// namedSeries passes the names of a series to its state.
+type namedSeries struct {
+	state eventNamer
+	list  Attach
+}
+
+func (o Series) hasNames() bool {
+	if len(o.Ops) == 0 {
+		return false
+	}
+	list, attaches := o.Ops[0].(Attach)
+	return attaches && KindOf(list.Key) == NamesKind && string(list.Key[attachedHead:]) == seriesNames
+}
+
+// namesIn returns nil unless the series begins with names.
+func (o Series) namesIn(s State) *namedSeries {
+	state, hasFeed := s.(eventNamer)
+	if !hasFeed || !o.hasNames() {
+		return nil
+	}
+	return &namedSeries{state, o.Ops[0].(Attach)}
+}
+
+// runNext is runAlone with the names in the next line. n may be nil.
+func (n *namedSeries) runNext(s State, o Op) Result {
+	if n == nil {
+		return runAlone(s, o)
+	}
+	names, rest, _ := bytes.Cut(n.list.Value, []byte("\n"))
+	n.list.Value = rest
+	if keyed, ok := o.(Keyful); ok && keyed.NumSlots() == 1 {
+		n.state.NameChange(n.list.Key, hashOf(s).KeyAt(keyed, 0), names)
+	}
+	res := runAlone(s, o)
+	n.state.NameChange(nil, nil, nil)
+	return res
+}
