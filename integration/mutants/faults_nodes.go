@@ -72,7 +72,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "localtouch", what: "A read moves the record on its own replica instead of telling the leader.",
-		edits: []edit{{`if hint != nil && it.Kind != lru.EventKind && s.room.fillsUp(p) && search.Hint(uint32(now/1000)) {`, `if hint != nil && search.Hint(uint32(now/1000)) { s.records.touch(key)`}},
+		edits: []edit{{`it.Kind != lru.EventKind && s.room.fillsUp(p) && search.Hint(uint32(v.now/1000))`, `search.Hint(uint32(v.now/1000)); if hinted { s.records.touch(key) }`}},
 		nets:  []net{order, {"TestReadsHintAtOldKeys"}},
 	},
 	{

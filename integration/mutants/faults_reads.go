@@ -154,7 +154,7 @@ var readFaults = []fault{
 	// Values that clients keep.
 	{
 		name: "earlyinvalidation", what: "A client hears of a change before it has the old value, and keeps that for ever.",
-		edits: []edit{{`case !x.listening.coversLocked(t, groups.GroupOf(groups.SlotOf(s.Key)), s):`, `case groups == nil:`}},
+		edits: []edit{{`case !x.listening.coversLocked(t, groups.GroupOf(slot), s):`, `case groups == nil:`}},
 		nets:  []net{{"TestAChangeThatOvertakesTheAnswerIsToldBehindIt"}},
 	},
 	{

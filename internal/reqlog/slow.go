@@ -80,6 +80,9 @@ func (l *Log) Wants(took time.Duration) bool {
 	return limit == 0 || limit > 0 && took.Microseconds() >= limit && l.flood.admits(took, l.most.Load())
 }
 
+// WantsAll reports whether the threshold is 0.
+func (l *Log) WantsAll() bool { return l.threshold.Load() == 0 }
+
 // floodWindow is the time in which the log is overwritten about once at most.
 const floodWindow = time.Second
 

@@ -81,13 +81,13 @@ func (c *conn) reserveArguments() error {
 	return nil
 }
 
-// lookUp answers the simple reads that come next, and returns how many.
+// lookUp answers the reads that come next, and returns how many.
 func (c *conn) lookUp() int {
 	if c.pipeline.Pending() || c.held.any() {
 		return 0
 	}
 	c.session.UpdateLevel()
-	if c.server.monitors.any() || c.server.admin.Profiles() {
+	if c.server.monitors.any() || c.server.admin.Profiles() || c.server.admin.Requests.WantsAll() {
 		return 0
 	}
 	size, reads := c.pipeline.LookUp(c.input.Unread())
@@ -98,7 +98,8 @@ func (c *conn) lookUp() int {
 	c.router.noteInput(!c.input.Exhausted())
 	sampled := c.samples.Reads.Passed(len(reads))
 	if sampled {
-		c.samples.Reads.Count(reads[rand.IntN(len(reads))].Key, 1)
+		keys := reads[rand.IntN(len(reads))].KeyArgs()
+		c.samples.Reads.Count(keys[rand.IntN(len(keys))], len(keys))
 	}
 	if c.server.handlers.CountsUses() {
 		c.server.handlers.CountBurstUses(reads)

@@ -84,3 +84,42 @@ func TestNewKeysAndMissesHaveEvents(t *testing.T) {
 		}
 	}
 }
+
+func TestSimpleWritesHaveEventsWithoutTheExecutor(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	_, addr := startServer(t, ServerConfig{Node: node})
+	c := dial(t, addr)
+	listener := dial(t, addr)
+	c.want("CONFIG SET notify-keyspace-events KAn", "+OK")
+	listener.do("SUBSCRIBE __keyspace@0__:k")
+	node.setHold(func(req op.Request) bool {
+		if req.Op.Code() == op.CodeTxn {
+			t.Errorf("the executor has sent %+v", req.Op)
+		}
+		return false
+	})
+	for _, step := range [][2]string{
+		{"SET k 1", "new set"}, {"SET k 1 EX 100", "set expire"}, {"DECR k", "incrby"}, {"EXPIRE k 50", "expire"}, {"LPUSH k x", ""}, {"DEL k", "del"},
+		{"SET k 1 XX,DEL k,SET k 1 NX,GET k,SET k 2 NX,APPEND k 3,EXPIRE k 0", "new set append del"},
+		{"RPUSH k a,LPUSHX k b,LPOP k,RPOP k,RPOP k", "new rpush lpush lpop rpop del"},
+		{"SADD k a,SADD k a,SREM k b,SREM k a", "new sadd srem del"},
+		{"ZADD k 1 a,ZADD k 1 a,ZINCRBY k 1 a,ZREM k a", "new zadd zincr zrem del"},
+		{"HMSET k f 1" + strings.Repeat(",HINCRBY k f 1", 2*op.MaxKeys), "new hset" + strings.Repeat(" hincrby", 2*op.MaxKeys)},
+		{"DEL k", "del"},
+	} {
+		c.pipeline(strings.Split(step[0], ",")...)
+		for event := range strings.FieldsSeq(step[1]) {
+			listener.gets("[message __keyspace@0__:k " + event + "]")
+		}
+	}
+
+	node.setHold(nil)
+	c.do("HSET k f 1 g 2")
+	c.do("HEXPIRE k 1000 FIELDS 1 f")
+	node.Advance(1001 * time.Second)
+	c.do("HSET k g 3") // it may be the first to find the field expired
+	for event := range strings.FieldsSeq("new hset hexpire hexpired hset") {
+		listener.gets("[message __keyspace@0__:k " + event + "]")
+	}
+}

@@ -52,7 +52,7 @@ func TestGetsAreLookedUpTogether(t *testing.T) {
 	}
 }
 
-// TestReadsOfElementsAreLookedUpTogether if they are the same command. Those that fail are served one by one, as are all others.
+// TestReadsOfElementsAreLookedUpTogether. Those that fail are served one by one.
 func TestReadsOfElementsAreLookedUpTogether(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 
 	"github.com/ringraft/ringraft/collection"
@@ -48,19 +49,46 @@ func (t *Tx) apply(cmd *Spec, o op.Op) op.Result {
 	if t.Writes() == before {
 		return res
 	}
-	switch o := o.(type) {
-	case op.Delete:
-		t.Notify(key, genericEvents, "del")
-	case op.Expire:
-		t.Notify(key, genericEvents, "expire")
-	case op.Set:
-		if t.Notify(key, stringEvents, "set"); o.TTL != 0 {
-			t.Notify(key, genericEvents, "expire")
-		}
-	default:
-		t.Notify(key, stringEvents, cmp.Or(cmd.Event, cmd.Name))
+	for name := range bytes.FieldsSeq(cmd.AppendEvents(nil, o)) {
+		t.Notify(key, name[0], string(name[1:]))
 	}
 	return res
+}
+
+// HasFixedEvents reports whether AppendEvents knows the events of a write.
+func (cmd *Spec) HasFixedEvents(o op.Op) bool {
+	e, isElement := o.(op.Element)
+	switch {
+	case !isElement:
+		return true
+	case cmd.Name == "zadd":
+		return isPlainScore(e.Args[0]) // it has no option INCR
+	case cmd.Has(MaySkipFields):
+		return false
+	}
+	return cmd.Notify == nil
+}
+
+// AppendEvents appends the events of an operation that changes its key, separated by spaces. Each begins with its class. Those of a new
+// key, an emptied collection and expired fields are left out.
+func (cmd *Spec) AppendEvents(b []byte, o op.Op) []byte {
+	class := byte(stringEvents)
+	switch o := o.(type) {
+	case op.Delete:
+		return append(b, "gdel"...)
+	case op.Expire:
+		return append(b, "gexpire"...)
+	case op.Set:
+		if o.TTL != 0 {
+			return append(b, "$set gexpire"...)
+		}
+		return append(b, "$set"...)
+	case op.Element:
+		class = classOf(o.Name)
+	case op.Pop:
+		class = classOf(o.Name)
+	}
+	return append(append(b, class), cmp.Or(cmd.Event, cmd.Name)...)
 }
 
 func (t *Tx) applyToElements(cmd *Spec, e op.Element, o op.Op) op.Result {

@@ -16,18 +16,20 @@ func hashCommands() []Spec {
 	return withElements(collection.Hash, []Spec{
 		{Name: "hset", plainAnswer: true, Op: opPairs},
 		{Name: "hmset", plainAnswer: true, Op: opPairs, Event: "hset"},
-		{Name: "hincrbyfloat", plainAnswer: true, Op: checked(shortenIncrement)},
-		{Name: "hsetnx", Event: "hset"},
+		{Name: "hincrbyfloat", check: shortenIncrement},
+		{Name: "hsetnx", Flags: MaySkipFields, Event: "hset"},
+		{Name: "hdel", Flags: MaySkipFields},
+		{Name: "hpersist", Flags: MaySkipFields},
 		{Name: "hexpire", Op: opExpireFields, Notify: notifyFieldEnds},
 		{Name: "hpexpire", Op: opExpireFields, Notify: notifyFieldEnds},
 		{Name: "hexpireat", Op: opExpireFields, Notify: notifyFieldEnds},
 		{Name: "hpexpireat", Op: opExpireFields, Notify: notifyFieldEnds},
-		{Name: "hrandfield", plainAnswer: true, Op: checked(checkRandom)},
+		{Name: "hrandfield", check: checkRandom},
 		{Name: "hscan", Arity: -3, Op: opScan},
 		{Name: "hsetex", Arity: -6, Flags: Write | DenyOOM | Fast, Keys: OneKey, Run: runSetFields, Summary: "Sets fields of a hash, and their expiration time."},
 		{Name: "hgetex", Arity: -5, Flags: Write | Fast, Keys: OneKey, Run: runGetFields, Summary: "Returns fields of a hash, and sets their expiration time."},
 		{Name: "hgetdel", Arity: -5, Flags: Write | Fast, Keys: OneKey, Run: runTakeFields, Summary: "Returns fields of a hash, and deletes them."},
-	}, "hmget", "hgetall", "hkeys", "hvals")
+	})
 }
 
 func opPairs(q Request) (op.Op, Render, error) {
@@ -37,9 +39,9 @@ func opPairs(q Request) (op.Op, Render, error) {
 	return opElements(q)
 }
 
-// shortenIncrement is for HINCRBYFLOAT, see LongNumber.
+// shortenIncrement is for HINCRBYFLOAT, see longNumber.
 func shortenIncrement(args [][]byte) error {
-	if len(args[1]) > LongNumber {
+	if len(args[1]) > longNumber {
 		if n, ok := number.ParseSum(args[1]); ok {
 			args[1] = n.Append(nil, 'e', 24) // more digits than an 80-bit float has
 		}

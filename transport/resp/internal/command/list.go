@@ -14,8 +14,8 @@ func listCommands() []Spec {
 	return withElements(collection.List, []Spec{
 		{Name: "lpushx", Event: "lpush"},
 		{Name: "rpushx", Event: "rpush"},
-		{Name: "lpop", Flags: TakesCount, plainAnswer: true, Op: checked(atMost(1, wire.ErrArity("lpop")))},
-		{Name: "rpop", Flags: TakesCount, plainAnswer: true, Op: checked(atMost(1, wire.ErrArity("rpop")))},
+		{Name: "lpop", Flags: TakesCount, check: atMost(1, wire.ErrArity("lpop"))},
+		{Name: "rpop", Flags: TakesCount, check: atMost(1, wire.ErrArity("rpop"))},
 		{Name: "lrem", Flags: Searches},
 		{Name: "linsert", Flags: Searches},
 		{Name: "lpos", Flags: Searches},
@@ -28,7 +28,7 @@ func listCommands() []Spec {
 		{Name: "blpop", Arity: -3, Flags: waits, Keys: butLast, Run: runPop, Summary: "Pops the first element of a list, and waits for one."},
 		{Name: "brpop", Arity: -3, Flags: waits, Keys: butLast, Run: runPop, Summary: "Pops the last element of a list, and waits for one."},
 		{Name: "blmpop", Arity: -5, Flags: Write | Blocking | MovableKeys, Counted: 2, Run: runPop, Summary: "Pops elements from the first list that has any, and waits for one."},
-	}, "lrange")
+	})
 }
 
 // notifyTrim is for LTRIM, which has an event even if it removes nothing.

@@ -14,7 +14,7 @@ import (
 func setCommands() []Spec {
 	return withElements(collection.Set, []Spec{
 		{Name: "spop", Flags: TakesCount},
-		{Name: "srandmember", plainAnswer: true, Op: checked(checkRandom)},
+		{Name: "srandmember", check: checkRandom},
 		{Name: "sscan", Arity: -3, Op: opScan},
 		{Name: "smove", Arity: 4, Flags: Write | Fast, Keys: twoKeys, Run: runMoveMember, Summary: "Moves a member from one set to another."},
 		{Name: "sunion", Arity: -2, Flags: ReadOnly, Keys: AllKeys, Run: runSets, Summary: "Returns the union of sets."},
@@ -24,7 +24,7 @@ func setCommands() []Spec {
 		{Name: "sinterstore", Arity: -3, Flags: storing, Keys: AllKeys, Run: runSets, Summary: "Stores the intersection of sets."},
 		{Name: "sdiffstore", Arity: -3, Flags: storing, Keys: AllKeys, Run: runSets, Summary: "Stores the difference of sets."},
 		{Name: "sintercard", Arity: -3, Flags: movable, Counted: 1, Run: runSetCard, Summary: "Counts the members of the intersection of sets."},
-	}, "smembers", "smismember")
+	})
 }
 
 // runMoveMember is SMOVE.

@@ -19,7 +19,7 @@ import (
 
 func stringCommands() []Spec {
 	return []Spec{
-		{Name: "get", Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Op: opGet, Summary: "Returns the string value of a key."},
+		{Name: "get", Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Op: opGet, Lookup: LookUpValue, Summary: "Returns the string value of a key."},
 		{Name: "set", Arity: -3, Flags: Write | DenyOOM | Timed, Keys: OneKey, Op: opSet, Run: runSet, Summary: "Sets the string value of a key."},
 		{Name: "setnx", Arity: 3, Flags: Write | DenyOOM | Fast, Keys: OneKey, Op: opSetNX, Summary: "Sets the value of a key only when there is none."},
 		{Name: "setex", Arity: 4, Flags: Write | DenyOOM | Timed, Keys: OneKey, Op: opSetEX, Summary: "Sets the value and expiration time of a key."},
@@ -33,18 +33,18 @@ func stringCommands() []Spec {
 		{Name: "decrby", Arity: 3, Flags: Write | DenyOOM | Fast, Keys: OneKey, Op: opAdd, Event: "incrby", Summary: "Decrements the integer value of a key by a number."},
 		{Name: "incrbyfloat", Arity: 3, Flags: Write | DenyOOM | Fast, Keys: OneKey, Run: runIncrByFloat, Summary: "Increments the number at a key by a floating point number."},
 		{Name: "append", Arity: 3, Flags: Write | DenyOOM | Fast, Keys: OneKey, Op: opAppend, Summary: "Appends a string to the value of a key."},
-		{Name: "strlen", Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Op: opStrlen, Summary: "Returns the length of a string value."},
+		{Name: "strlen", Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Op: opStat, Lookup: LookUpStat, RenderStat: renderLength, Summary: "Returns the length of a string value."},
 		{Name: "getrange", Arity: 4, Flags: ReadOnly, Keys: OneKey, Op: opGetRange, Summary: "Returns a part of the string at a key."},
 		{Name: "substr", Arity: 4, Flags: ReadOnly, Keys: OneKey, Op: opGetRange, Summary: "Returns a part of the string at a key."},
 		{Name: "lcs", Arity: -3, Flags: ReadOnly, Keys: twoKeys, Run: runLCS, Summary: "Finds the longest common text of two strings."},
 		{Name: "setrange", Arity: 4, Flags: Write | DenyOOM, Keys: OneKey, Op: opSetRange, Summary: "Overwrites a part of a string value."},
-		{Name: "mget", Arity: -2, Flags: ReadOnly | Fast, Keys: AllKeys, Run: runMGet, Summary: "Returns the values of keys."},
+		{Name: "mget", Arity: -2, Flags: ReadOnly | Fast, Keys: AllKeys, Run: runMGet, Lookup: LookUpValues, Summary: "Returns the values of keys."},
 		{Name: "mset", Arity: -3, Flags: Write | DenyOOM, Keys: pairs, Run: runMSet, Summary: "Sets the values of keys, all or none."},
 		{Name: "msetnx", Arity: -3, Flags: Write | DenyOOM, Keys: pairs, Run: runMSet, Summary: "Sets the values of keys when none exists."},
 		{Name: "msetex", Arity: -4, Flags: Write | DenyOOM | MovableKeys, Keys: countedPairs, Run: runMSetEX, Summary: "Sets the values and the expiration time of keys, all or none."},
 		{Name: "delex", Arity: -2, Flags: Write | Fast, Keys: OneKey, Run: runDelEX, Summary: "Deletes a key if its value or digest meets a condition."},
 		{Name: "delifeq", Arity: 3, Flags: Write | Fast, Keys: OneKey, Run: runDelIfEqual, Summary: "Deletes a key if it has a value."},
-		{Name: "digest", Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Op: opDigest, Summary: "Returns the XXH3 hash of a string value."},
+		{Name: "digest", Arity: 2, Flags: ReadOnly | Fast | Searches, Keys: OneKey, Op: opDigest, Summary: "Returns the XXH3 hash of a string value."},
 	}
 }
 
@@ -108,14 +108,12 @@ func opAdd(q Request) (op.Op, Render, error) {
 	return op.Add{Key: q.Args[0], Delta: delta}, renderNumber, nil
 }
 
-func opStrlen(q Request) (op.Op, Render, error) {
-	return op.Stat{Key: q.Args[0]}, func(r *wire.Reply, res op.Result) {
-		if len(res.Value) > 0 {
-			r.Fail(string(wire.ErrorOf(op.ErrWrongType)))
-			return
-		}
-		renderNumber(r, res)
-	}, nil
+func renderLength(r *wire.Reply, res op.Result) {
+	if len(res.Value) > 0 {
+		r.Fail(string(wire.ErrorOf(op.ErrWrongType)))
+		return
+	}
+	renderNumber(r, res)
 }
 
 func opGetRange(q Request) (op.Op, Render, error) {
@@ -505,7 +503,7 @@ func opSetRange(q Request) (op.Op, Render, error) {
 	case offset < 0:
 		return nil, nil, wire.ErrOffset
 	case len(q.Args[2]) == 0: // nothing changes
-		return opStrlen(q)
+		return op.Stat{Key: q.Args[0]}, renderLength, nil
 	}
 	o, err := q.splice(offset, q.Args[2], nil)
 	return o, renderNumber, err

@@ -16,20 +16,20 @@ import (
 
 func sortedCommands() []Spec {
 	return withElements(collection.Sorted, []Spec{
-		{Name: "zadd", plainAnswer: true, Op: checked(checkScores), Notify: notifyAdded},
-		{Name: "zincrby", plainAnswer: true, Op: checked(func(args [][]byte) error { return checkScore(&args[0]) }), Event: "zincr"},
+		{Name: "zadd", check: checkScores, Notify: notifyAdded},
+		{Name: "zincrby", check: func(args [][]byte) error { return checkScore(&args[0]) }, Event: "zincr"},
 		{Name: "zpopmin", Flags: TakesCount},
 		{Name: "zpopmax", Flags: TakesCount},
 		{Name: "zremrangebyrank", Flags: Unbounded},
-		{Name: "zremrangebyscore", Flags: Unbounded, plainAnswer: true, Op: checked(shortenBounds)},
-		{Name: "zcount", plainAnswer: true, Op: checked(shortenBounds)},
-		{Name: "zrangebyscore", plainAnswer: true, Op: checked(shortenBounds)},
-		{Name: "zrevrangebyscore", plainAnswer: true, Op: checked(shortenBounds)},
-		{Name: "zrange", plainAnswer: true, Op: checked(shortenRange)},
-		{Name: "zrank", plainAnswer: true, Op: checked(atMost(2, wire.ErrArity("zrank")))},
-		{Name: "zrevrank", plainAnswer: true, Op: checked(atMost(2, wire.ErrArity("zrevrank")))},
+		{Name: "zremrangebyscore", Flags: Unbounded, check: shortenBounds},
+		{Name: "zcount", check: shortenBounds},
+		{Name: "zrangebyscore", check: shortenBounds},
+		{Name: "zrevrangebyscore", check: shortenBounds},
+		{Name: "zrange", check: shortenRange},
+		{Name: "zrank", check: atMost(2, wire.ErrArity("zrank"))},
+		{Name: "zrevrank", check: atMost(2, wire.ErrArity("zrevrank"))},
 		{Name: "zremrangebylex", Flags: Unbounded},
-		{Name: "zrandmember", plainAnswer: true, Op: checked(checkRandom)},
+		{Name: "zrandmember", check: checkRandom},
 		{Name: "zscan", Arity: -3, Op: opScan},
 		{Name: "zmpop", Arity: -4, Flags: Write | MovableKeys, Counted: 1, Run: runPop, Summary: "Pops members from the first sorted set that has any."},
 		{Name: "bzpopmin", Arity: -3, Flags: waits | Fast, Keys: butLast, Run: runPop, Summary: "Pops the member with the lowest score, and waits for one."},
@@ -43,7 +43,7 @@ func sortedCommands() []Spec {
 		{Name: "zinterstore", Arity: -4, Flags: storing | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the intersection of sorted sets."},
 		{Name: "zdiffstore", Arity: -4, Flags: storing | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the difference of sorted sets."},
 		{Name: "zrangestore", Arity: -5, Flags: storing, Keys: twoKeys, Run: runRangeStore, Summary: "Stores a range of members of a sorted set."},
-	}, "zrange", "zrevrange", "zmscore")
+	})
 }
 
 // checkScores is for ZADD.
@@ -75,13 +75,13 @@ func isOptionOfAdd(arg []byte) bool {
 	return false
 }
 
-// LongNumber is the length in bytes beyond which operations read no number. The rows of their commands shorten it first.
-const LongNumber = 256
+// longNumber is the length in bytes beyond which operations read no number. The rows of their commands shorten it first.
+const longNumber = 256
 
 // shortenBounds is for commands whose first two arguments are a range of scores. It rewrites long and hexadecimal ones.
 func shortenBounds(args [][]byte) error {
 	for i, bound := range args[:2] {
-		if len(bound) <= LongNumber && !bytes.ContainsAny(bound, "xX") {
+		if len(bound) <= longNumber && !bytes.ContainsAny(bound, "xX") {
 			continue
 		}
 		digits := bytes.TrimPrefix(bound, []byte("("))
@@ -102,7 +102,7 @@ func shortenRange(args [][]byte) error {
 
 // isPlainScore reports whether an argument is short, and has no letters.
 func isPlainScore(arg []byte) bool {
-	return len(arg) <= LongNumber && !slices.ContainsFunc(arg, func(b byte) bool { return b > '9' })
+	return len(arg) <= longNumber && !slices.ContainsFunc(arg, func(b byte) bool { return b > '9' })
 }
 
 // checkScore refuses numbers that are too large, and writes hexadecimal and long ones as others.
@@ -112,7 +112,7 @@ func checkScore(arg *[]byte) error {
 	}
 	digits := bytes.ToLower(bytes.TrimLeft(*arg, "+-"))
 	hexadecimal := bytes.HasPrefix(digits, []byte("0x"))
-	if !hexadecimal && len(*arg) <= LongNumber && !bytes.Contains(digits, []byte("e")) {
+	if !hexadecimal && len(*arg) <= longNumber && !bytes.Contains(digits, []byte("e")) {
 		return nil
 	}
 	text := string(*arg)
@@ -123,7 +123,7 @@ func checkScore(arg *[]byte) error {
 	switch {
 	case errors.Is(err, strconv.ErrRange):
 		return wire.ErrNotFloat
-	case err == nil && !math.IsNaN(n) && (hexadecimal || len(text) > LongNumber):
+	case err == nil && !math.IsNaN(n) && (hexadecimal || len(text) > longNumber):
 		*arg = number.AppendScore(nil, n)
 	}
 	return nil

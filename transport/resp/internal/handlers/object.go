@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -98,10 +99,10 @@ func (s *Server) CountUses(q command.Request) {
 }
 
 // CountBurstUses counts the keys of a burst of reads.
-func (s *Server) CountBurstUses(reads []op.Lookup) {
+func (s *Server) CountBurstUses(reads []pipeline.BurstRead) {
 	uptime := s.cfg.Uptime()
 	for i := range reads {
-		s.uses.Add(reads[i].Key, uptime)
+		s.CountUses(command.Request{Spec: reads[i].Spec, Args: reads[i].Args, Begun: uptime})
 	}
 }
 

@@ -171,7 +171,7 @@ func (p *Pipeline) transact(long bool, r *wire.Reply, body func(*command.Tx) err
 // Change executes a write on elements for the running command, with a delivery if that is a pop.
 func (p *Pipeline) Change(ctx context.Context, e op.Element) (res op.Result) {
 	cmd := p.front.Catalog.Original(e.Name)
-	if p.front.direct(cmd, e) != nil {
+	if p.front.direct(cmd, e, false) != nil {
 		res = p.changeDirectly(ctx, e)
 		if !res.Err.AnswerTooLarge() || !compat.At(p.front.Cluster.Map().FeatureLevel).LargeTransactions {
 			return res

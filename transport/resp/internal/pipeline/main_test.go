@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/sys/striped"
 	"github.com/ringraft/ringraft/internal/testkit/onenode"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -161,7 +161,7 @@ func (idleWriter) Signal() {}
 
 func newTestReplies() *Replies {
 	return NewReplies(RepliesConfig{
-		Writer: idleWriter{}, Pieces: new(stream.Pieces), Sent: new(atomic.Int64), Limit: 64 << 20, HangsUpOn: func(error) bool { return false },
+		Writer: idleWriter{}, Pieces: new(stream.Pieces), Sent: new(striped.Counter), Limit: 64 << 20, HangsUpOn: func(error) bool { return false },
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -75,13 +76,13 @@ func (p *Pipeline) awaitReplyMemory(u *unit) {
 }
 
 // reserve reports whether there is memory for a reply of a burst.
-func (l *lookups) reserve(i int, res *op.Result) bool {
-	size := len(res.Value)
-	if l.asked[i].Elements != nil {
-		size = len(l.elements.Value)
-		for _, element := range l.elements.List {
+func (b *burst) reserve(r *BurstRead, res *op.Result) bool {
+	size := len(res.Value) + len(res.Detail)
+	if r.Lookup == command.LookUpElements {
+		size = len(b.result.Value)
+		for _, element := range b.result.List {
 			size += len(element)
 		}
 	}
-	return size <= budget.Allowance || l.session.Account.TryReserve(size)
+	return size <= budget.Allowance || b.session.Account.TryReserve(size)
 }

@@ -163,10 +163,22 @@ func TestPushesKeepTheirOrderDuringABurst(t *testing.T) {
 	t.Parallel()
 	q := newTestReplies()
 	q.Push(wire.NewPush(1))
-	buffer, _ := q.borrow(10)
+	buffer, _ := q.borrow(10, false)
 	q.Push(wire.NewPush(2))
 	q.giveBack(append(buffer, "+OK\r\n"...))
 	if got, want := drain(q), "*1 :1 *1 :2 +OK"; got != want {
+		t.Errorf("the client gets %q, want %q", got, want)
+	}
+}
+
+func TestTheFirstInvalidationOvertakesNoEarlierReply(t *testing.T) {
+	t.Parallel()
+	q := newTestReplies()
+	q.Add([]byte("+kept\r\n"))
+	buffer, _ := q.borrow(10, true)
+	q.Push(wire.NewPush(1))
+	q.giveBack(append(buffer, "+OK\r\n"...))
+	if got, want := drain(q), "+kept *1 :1 +OK"; got != want {
 		t.Errorf("the client gets %q, want %q", got, want)
 	}
 }

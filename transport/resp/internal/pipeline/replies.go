@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/sys/striped"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -20,8 +21,8 @@ type RepliesConfig struct {
 	Writer  Writer
 	Account *budget.Account
 	Pieces  *stream.Pieces
-	Sent    *atomic.Int64 // counts bytes
-	Limit   int           // with more unsent bytes, no further command runs
+	Sent    *striped.Counter // counts bytes
+	Limit   int              // with more unsent bytes, no further command runs
 	// HangsUpOn reports whether the client gets a closed connection in place of an error.
 	HangsUpOn func(error) bool
 }
@@ -29,7 +30,7 @@ type RepliesConfig struct {
 // Replies is the queue of a connection's replies and pushes.
 type Replies struct {
 	writer    Writer
-	sent      *atomic.Int64
+	sent      *striped.Counter
 	limit     int
 	hangsUpOn func(error) bool
 	crowded   atomic.Bool // the queue may be full or sealed
@@ -81,15 +82,16 @@ func (q *Replies) addSpooled(reply *wire.SpooledReply) {
 	q.weighLocked()
 }
 
-// borrow returns a buffer to which the caller appends replies of about n bytes, and which it then gives back.
-func (q *Replies) borrow(n int) (buffer []byte, open bool) {
+// borrow returns a buffer to which the caller appends replies of about n bytes, and which it then gives back. tracked says that a
+// push may be about an earlier reply.
+func (q *Replies) borrow(n int, tracked bool) (buffer []byte, open bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.sealed {
 		return nil, false
 	}
 	q.expectLocked(mayRead)
-	q.lent = !q.pushes // the outbox's buffer would leave after newer pushes
+	q.lent = !q.pushes && !tracked || q.outbox.Size() == 0 // what the outbox's buffer has would leave after newer pushes
 	if q.lent {
 		return q.outbox.Borrow(n), true
 	}

@@ -48,12 +48,8 @@ type Outcome struct {
 
 // Count adds an outcome to the node's counters, and to those of its command. command is nil for an unknown one.
 func (c *Counters) Count(command *usage.Counts, o *Outcome) {
-	if o.Hits != 0 {
-		c.hits.Add(int64(o.Hits))
-	}
-	if o.Misses != 0 {
-		c.misses.Add(int64(o.Misses))
-	}
+	c.hits.Add(int64(o.Hits))
+	c.misses.Add(int64(o.Misses))
 	if o.Failure != nil {
 		c.Errors.Add(o.Failure.Error())
 	}

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/striped"
 )
 
 // window is how many samples a rate covers.
@@ -13,13 +15,13 @@ const window = 4
 
 // Counters are those of a server. Any goroutine may use them. The zero value works.
 type Counters struct {
-	Input, Output  atomic.Int64 // bytes from and to clients, without TLS
-	Rejected       atomic.Int64 // connections for which there was no place
-	EvictedClients atomic.Int64 // connections that were closed to free memory
-	Accepted       atomic.Int64 // connections
+	Input, Output  striped.Counter // bytes from and to clients, without TLS
+	Rejected       atomic.Int64    // connections for which there was no place
+	EvictedClients atomic.Int64    // connections that were closed to free memory
+	Accepted       atomic.Int64    // connections
 	Errors         Errors
 
-	hits, misses atomic.Int64 // see Count
+	hits, misses striped.Counter // see Count
 
 	mu         sync.Mutex
 	samples    []sample // the oldest first
@@ -71,7 +73,10 @@ func (c *Counters) Reset() {
 	defer c.mu.Unlock()
 	c.samples = nil
 	c.Errors.reset()
-	for _, counter := range []*atomic.Int64{&c.Input, &c.Output, &c.Rejected, &c.EvictedClients, &c.Accepted, &c.hits, &c.misses} {
+	for _, counter := range []*striped.Counter{&c.Input, &c.Output, &c.hits, &c.misses} {
+		counter.Reset()
+	}
+	for _, counter := range []*atomic.Int64{&c.Rejected, &c.EvictedClients, &c.Accepted} {
 		counter.Store(0)
 	}
 }
@@ -81,7 +86,7 @@ func (c *Counters) CountInput(source io.Reader) io.Reader { return countingReade
 
 type countingReader struct {
 	source io.Reader
-	total  *atomic.Int64
+	total  *striped.Counter
 }
 
 func (r countingReader) Read(p []byte) (int, error) {

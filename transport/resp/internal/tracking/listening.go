@@ -31,8 +31,9 @@ type listening struct {
 	heeded atomic.Pointer[placement.Map] // the map of the last review
 
 	// Under the table's lock.
-	groups map[uint64]uint16 // those with slots, as of the last review
-	feeds  map[uint64]*feed
+	groups   map[uint64]uint16 // those with slots, as of the last review
+	feeds    map[uint64]*feed
+	reviewed time.Time // when the feeds were last adjusted. It saves each read a look at the clock
 }
 
 func (x *Table) listen() *listening {
@@ -94,6 +95,7 @@ func (t *Client) hearsAllOf(group uint64) bool {
 
 func (l *listening) adjustFeedsLocked(m *placement.Map) {
 	x := l.table
+	l.reviewed = time.Now()
 	needed := map[uint64]bool{}
 	for slot, keys := range &x.keysInSlot {
 		if keys > 0 {
@@ -131,7 +133,7 @@ func (l *listening) needLocked(group, since uint64) *feed {
 		f = l.startFeedLocked(group, since)
 		l.feeds[group] = f
 	}
-	f.needed = time.Now()
+	f.needed = l.reviewed
 	return f
 }
 

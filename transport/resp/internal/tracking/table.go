@@ -6,6 +6,7 @@
 package tracking
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"iter"
@@ -98,7 +99,7 @@ func (s State) shows(e *op.Event) bool {
 	return e.Version != 0 && e.Version <= s.Version
 }
 
-// Answered is called when the client gets an answer that has shown keys.
+// Answered is called when the client gets an answer that has shown keys. It keeps none of their memory.
 func (x *Table) Answered(t *Client, seen []Read) {
 	if len(seen) == 0 {
 		return
@@ -116,11 +117,12 @@ func (x *Table) Answered(t *Client, seen []Read) {
 			break
 		}
 		t.noteRead(s)
+		slot := groups.SlotOf(s.Key)
 		switch {
-		case !x.listening.coversLocked(t, groups.GroupOf(groups.SlotOf(s.Key)), s):
-			changed = append(changed, x.namesOf(s.Key)...)
+		case !x.listening.coversLocked(t, groups.GroupOf(slot), s):
+			changed = append(changed, x.namesOf(bytes.Clone(s.Key))...)
 		case !t.Broadcast:
-			x.keep(t, s)
+			x.keep(t, slot, s)
 		}
 	}
 	if t.bytes > maxKept {
@@ -132,16 +134,17 @@ func (x *Table) Answered(t *Client, seen []Read) {
 	m.send()
 }
 
-func (x *Table) keep(t *Client, s Read) {
+func (x *Table) keep(t *Client, slot uint16, s Read) {
 	if _, known := t.keys[string(s.Key)]; known { // the client may have kept another part of an older state
 		return
 	}
 	name := string(s.Key)
 	t.keys[name] = s.State
-	if len(x.keepers[name]) == 0 {
-		x.keysInSlot[x.cluster.Map().SlotOf(s.Key)]++
+	keepers := x.keepers[name]
+	if len(keepers) == 0 {
+		x.keysInSlot[slot]++
 	}
-	x.keepers[name] = append(x.keepers[name], t)
+	x.keepers[name] = append(keepers, t)
 	t.hold(keptCost + len(name))
 }
 
