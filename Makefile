@@ -160,7 +160,7 @@ demo-jobs:
 	@cd integration/redisclients && go test -count=1 -timeout 0 -run '^TestNoJobIsLost$$' -jobs $(JOBS) -kills 10 -wait
 
 # bench measures clusters of three nodes on this machine, and prints Markdown tables. docs/reference/benchmarks.md explains the rows and options.
-ROWS ?= commands,mixed,distance,overload,goclient,bullmq,memory,growth,restart,failover
+ROWS ?= commands,reads,production,mixed,distance,overload,goclient,bullmq,memory,growth,restart,failover
 RUNS ?= 3
 TIME ?= 4s
 ENTRIES ?= 1000000

@@ -108,6 +108,7 @@ func (c *cluster) loadUntil(ctx context.Context, end <-chan struct{}, duration, 
 	defer cancel()
 	all := slices.Concat(c.loadArgs, []string{"--duration", duration.String(), "--warmup", warmup.String()}, args)
 	cmd := exec.CommandContext(ctx, c.lab.tools[c.loader].program, all...)
+	cmd.Env = c.lab.security.environment()
 	var out, said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &said
 	if err := cmd.Start(); err != nil {

@@ -22,7 +22,8 @@ const (
 
 // findRedis finds the programs of Redis and Valkey that the scenarios need. A scenario is skipped if its program is missing.
 func (l *lab) findRedis(ctx context.Context, chosen []scenario) {
-	if slices.ContainsFunc(chosen, func(s scenario) bool { return s.system == redis || s.row == rowCommands || s.row == rowGrowth }) {
+	benchmarked := []string{rowCommands, rowReads, rowProduction, rowGrowth}
+	if slices.ContainsFunc(chosen, func(s scenario) bool { return s.system == redis || slices.Contains(benchmarked, s.row) }) {
 		l.findServer(ctx, redis, redisTwin)
 		if path, err := exec.LookPath(filepath.Join(filepath.Dir(l.tools[redis].program), benchmarkTool)); err == nil {
 			l.tools[benchmarkTool] = command{program: path}

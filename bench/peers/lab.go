@@ -21,6 +21,7 @@ type lab struct {
 	system    string        // that is being measured
 	isOld     bool          // its nodes run the old program
 	roundTrip time.Duration // that is added between its nodes
+	security  *security     // of the system
 	nodes     []*process    // that run now, or did
 	undo      []func()      // takes away what else was made, from the last on
 	spent     int           // directories given out

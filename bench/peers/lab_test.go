@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -117,16 +118,19 @@ func TestRedisIsFollowedOnceReplicasAreOnline(t *testing.T) {
 			if err != nil {
 				return
 			}
-			_, _ = io.WriteString(conn, "$9\r\nrole:master\r\nconnected_slaves:2\r\nslave0:ip=::1,state=online\r\nslave1:ip=::1,state=wait_bgsave\r\n")
+			const info = "role:master\r\nconnected_slaves:2\r\nslave0:ip=::1,state=online\r\nslave1:ip=::1,state=wait_bgsave\r\n"
+			_, _ = fmt.Fprintf(conn, "$%d\r\n%s\r\n", len(info), info)
+			_, _ = io.Copy(io.Discard, conn)
 			conn.Close()
 		}
 	})
 	defer wg.Wait()
 	defer ln.Close()
-	if err := redisFollowed(t.Context(), ln.Addr().String(), 1); err != nil {
+	c := &cluster{lab: new(lab), resp: []string{ln.Addr().String()}}
+	if err := c.redisFollowed(t.Context(), 1); err != nil {
 		t.Errorf("one of one: %v", err)
 	}
-	if err := redisFollowed(t.Context(), ln.Addr().String(), 2); err == nil || !strings.Contains(err.Error(), "1 of 2") {
+	if err := c.redisFollowed(t.Context(), 2); err == nil || !strings.Contains(err.Error(), "1 of 2") {
 		t.Errorf("one of two: %v", err)
 	}
 }

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	resp "github.com/ringraft/ringraft/internal/testkit/redis"
 )
@@ -51,7 +48,7 @@ func startReplicated(ctx context.Context, l *lab) (*cluster, error) {
 			return nil, err
 		}
 	}
-	return c, c.await(ctx, func(ctx context.Context) error { return redisFollowed(ctx, addresses[0], 2) })
+	return c, c.await(ctx, func(ctx context.Context) error { return c.redisFollowed(ctx, 2) })
 }
 
 func (c *cluster) startServer(address string, args ...string) error {
@@ -59,7 +56,7 @@ func (c *cluster) startServer(address string, args ...string) error {
 	if _, found := c.lab.tools[c.lab.system]; !found {
 		return skipped{c.lab.system + "-server is not installed"}
 	}
-	return c.start(c.lab.system+"-"+port, c.lab.system, append([]string{"--bind", host, "--port", port, "--save", ""}, args...)...)
+	return c.start(c.lab.system+"-"+port, c.lab.system, slices.Concat([]string{"--bind", host, "--save", ""}, c.lab.security.redisFlags(port), args)...)
 }
 
 // replicaCaughtUp returns nil if a replica has all that its primary had at the start of the call.
@@ -125,27 +122,13 @@ func (c *cluster) saveDump(ctx context.Context) error {
 	return err
 }
 
-// redisFollowed returns nil once so many replicas follow the server.
-func redisFollowed(ctx context.Context, address string, replicas int) error {
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, "tcp", address)
+// redisFollowed returns nil once so many replicas follow the primary.
+func (c *cluster) redisFollowed(ctx context.Context, replicas int) error {
+	info, err := c.call(ctx, c.primary(), resp.Command("INFO", "replication"), 1)
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(time.Second)); err != nil {
-		return err
-	}
-	if _, err := io.WriteString(conn, "INFO replication\r\nQUIT\r\n"); err != nil {
-		return err
-	}
-	online := 0
-	lines := bufio.NewScanner(conn)
-	for lines.Scan() {
-		if strings.HasPrefix(lines.Text(), "slave") && strings.Contains(lines.Text(), "state=online") {
-			online++
-		}
-	}
+	online := strings.Count(info, "state=online")
 	if online < replicas {
 		return fmt.Errorf("%d of %d replicas follow", online, replicas)
 	}

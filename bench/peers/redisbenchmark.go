@@ -52,6 +52,7 @@ func (b benchmark) send(ctx context.Context, c *cluster, requests int) ([]readin
 	host, port, _ := strings.Cut(address, ":")
 	tool.args = strings.Fields(fmt.Sprintf("--csv -h %s -p %s -r %d -d %d -c %d -P %d -n %d --dbnum %d %s",
 		host, port, cmp.Or(b.keys, keySpace), valueSize, b.connections, b.pipeline, requests, b.database, b.command))
+	tool.args = append(c.lab.security.benchmarkFlags(), tool.args...)
 	before, err := c.cpuTimes()
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"net"
 	"strings"
 
@@ -26,7 +27,13 @@ func (c *cluster) dial(ctx context.Context, address string) (*respConn, error) {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { conn.Close() })
-	return &respConn{conn, bufio.NewReader(conn)}, nil
+	s := c.lab.security
+	if s == nil {
+		return &respConn{conn, bufio.NewReader(conn)}, nil
+	}
+	encrypted := tls.Client(conn, s.tls)
+	r := &respConn{encrypted, bufio.NewReader(encrypted)}
+	return r, r.exchange(resp.Command("AUTH", s.password), 1)
 }
 
 // dialWriter connects to the leader, for writes that do not depend on each other.

@@ -72,8 +72,8 @@ func startWired(groups int) starter {
 	}
 }
 
-// member is a node to be: the tool that starts it, and where it listens. The last three may be "".
-type member struct{ tool, native, peer, resp, clusterPort, admin string }
+// member is a node to be: the tool that starts it, and where it listens. The last four may be "".
+type member struct{ tool, native, peer, resp, clusterPort, sentinel, admin string }
 
 // form starts the nodes with flags, and waits until their leaders are in place.
 func (l *lab) form(ctx context.Context, groups int, members []member, flags ...string) (*cluster, error) {
@@ -106,6 +106,10 @@ func (l *lab) form(ctx context.Context, groups int, members []member, flags ...s
 			args = append(args, "--resp-cluster", m.clusterPort)
 			c.resp = append(c.resp, m.clusterPort)
 		}
+		if m.sentinel != "" {
+			args = append(args, "--sentinel", m.sentinel)
+		}
+		args = append(args, l.security.nodeFlags(id)...)
 		if m.admin != "" {
 			args = append(args, "--admin", m.admin)
 			c.admin = append(c.admin, m.admin)
@@ -175,6 +179,7 @@ func (c *cluster) status(ctx context.Context) (s status, err error) {
 func (c *cluster) ask(ctx context.Context, args ...string) ([]byte, error) {
 	args = append(args, c.loadArgs[1:]...) // the endpoints
 	cmd := exec.CommandContext(ctx, c.lab.tools[ringraft].program, args...)
+	cmd.Env = c.lab.security.environment()
 	return outputOf(strings.Join(args[:2], " "), cmd)
 }
 

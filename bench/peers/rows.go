@@ -8,24 +8,26 @@ import (
 
 // The rows. Each is printed as one table.
 const (
-	rowCommands = "commands"
-	rowMixed    = "mixed"
-	rowOverload = "overload"
-	rowGoClient = "goclient"
-	rowBullMQ   = "bullmq"
-	rowMemory   = "memory"
-	rowGrowth   = "growth"
-	rowRestart  = "restart"
-	rowFailover = "failover"
-	rowIoredis  = "ioredis"
-	rowDistance = "distance"
-	rowLocks    = "locks"
-	rowQueues   = "queues"
-	rowSilence  = "silence"
-	rowElastic  = "elastic"
-	rowIdle     = "idle"
-	rowScale    = "scale"
-	rowLarge    = "large"
+	rowCommands   = "commands"
+	rowReads      = "reads"
+	rowProduction = "production"
+	rowMixed      = "mixed"
+	rowOverload   = "overload"
+	rowGoClient   = "goclient"
+	rowBullMQ     = "bullmq"
+	rowMemory     = "memory"
+	rowGrowth     = "growth"
+	rowRestart    = "restart"
+	rowFailover   = "failover"
+	rowIoredis    = "ioredis"
+	rowDistance   = "distance"
+	rowLocks      = "locks"
+	rowQueues     = "queues"
+	rowSilence    = "silence"
+	rowElastic    = "elastic"
+	rowIdle       = "idle"
+	rowScale      = "scale"
+	rowLarge      = "large"
 )
 
 func rowNames() []string { return distinct(scenarios(), func(s scenario) string { return s.row }) }
@@ -112,6 +114,10 @@ func scenarios() []scenario {
 		{rowCommands, standalone, withCommandData(startDefault), commands()},
 		{rowCommands, redis, withCommandData(startReplicated), commands()},
 		{rowCommands, valkey, withCommandData(startReplicated), commands()},
+		{rowReads, standalone, withReadData(startDefault), readLoads()},
+		{rowReads, redis, withReadData(startWithoutRewrites), readLoads()},
+		{rowProduction, standalone, inProduction(startArchiving), productionLoads()},
+		{rowProduction, redis, inProduction(startWithoutRewrites), productionLoads()},
 		{rowMixed, ringraft, startDefault, []measure{mixed(redisProtocol), mixed(goClient)}},
 		{rowMixed, standalone, startDefault, []measure{mixed(redisProtocol), mixed(goClient)}},
 		{rowMixed, redis, startReplicated, []measure{mixed(redisProtocol)}},
