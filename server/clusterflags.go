@@ -151,7 +151,7 @@ func (n *Node) flagChanges(changed flagSet, isNew bool) (changes []op.Op) {
 	case !differing.policy:
 	case !compat.At(m.FeatureLevel).MemoryRules:
 		n.log.Warn("--maxmemory-policy is not applied: run ringraft cluster upgrade, and then CONFIG SET maxmemory-policy")
-	case changed.policy || confirms || founder && m.Settings.Policy() == 0:
+	case changed.policy || confirms || founder && m.Settings.Policy() == 0 && !m.Settings.PolicyChosen():
 		changes = append(changes, op.SetConfig{Name: "maxmemory-policy", Value: n.cfg.MaxMemoryPolicy})
 	default:
 		n.log.Warn("--maxmemory-policy is not applied: the cluster keeps its own policy; change that with CONFIG SET maxmemory-policy")
