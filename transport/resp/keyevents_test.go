@@ -2,6 +2,7 @@ package resp
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -121,5 +122,28 @@ func TestSimpleWritesHaveEventsWithoutTheExecutor(t *testing.T) {
 	c.do("HSET k g 3") // it may be the first to find the field expired
 	for event := range strings.FieldsSeq("new hset hexpire hexpired hset") {
 		listener.gets("[message __keyspace@0__:k " + event + "]")
+	}
+}
+
+func TestEventsOfExpiriesAddNothingToATransaction(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	_, addr := startServer(t, ServerConfig{Node: node})
+	c := dial(t, addr)
+	var operations atomic.Int64
+	node.setHold(func(req op.Request) bool {
+		txn, ok := req.Op.(op.Txn)
+		if ok {
+			operations.Add(int64(len(txn.Then)))
+		}
+		return false
+	})
+	for classes, want := range map[string]int64{"KExe": 1, "KE$": 2} {
+		c.want("CONFIG SET notify-keyspace-events "+classes, "+OK")
+		operations.Store(0)
+		c.wantEval("nil", `redis.call("incr", "a")`, "0")
+		if operations.Load() != want {
+			t.Errorf("%s: got %d operations, want %d", classes, operations.Load(), want)
+		}
 	}
 }

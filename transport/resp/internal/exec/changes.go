@@ -50,6 +50,9 @@ func (e *entry) condition() op.Cond {
 // wasAbsent reports whether the commit finds no record at the key.
 func (e *entry) wasAbsent() bool { return e.read && e.stored.Version == 0 }
 
+// namedEvents are the classes of keyspace events that a transaction must name. The replicas know expiries and evictions themselves.
+const namedEvents = "g$lshztdnm"
+
 // appendEvents names the change of a key, even if it has no events. Otherwise listeners would take it for a write of another protocol.
 func (t *Tx) appendEvents(ops []op.Op, e *entry) []op.Op {
 	for rest, more := e.events, t.named && (e.written || e.events != nil); more; more = len(rest) > 0 {

@@ -138,7 +138,8 @@ func (b *batch) newTx() *Tx {
 	table := b.borrowTable(min(len(first.Keys), op.MaxTxnKeys))
 	t := &Tx{source: s, shared: b.shared(), leastOverdraft: op.FullOverdraft, entryTable: table}
 	t.limits = op.Limits{MaxValue: int(s.groups.Settings.MaxValueBytes), Features: s.groups.FeatureLevel, Databases: s.groups.Settings.NumDatabases()}
-	t.named, t.memory.Account = t.logsPages() && s.groups.Settings.KeyEvents != 0, first.Memory
+	t.named = t.logsPages() && s.groups.Settings.TellsOf(namedEvents)
+	t.memory.Account = first.Memory
 	return t
 }
 
