@@ -218,7 +218,7 @@ bench-tests:
 profile: PGO = off
 profile: build bench-build
 	@rm -rf bench-out/profiles && mkdir -p bench-out/profiles
-	bin/peers -systems standalone -rows commands,bullmq -cases '× 16|^SET, 256|^LPUSH|prefix' -runs 1 -time 4s -profiles bench-out/profiles
+	bin/peers -systems standalone -rows commands,reads,bullmq -cases '× 16|^SET, 256|^LPUSH|prefix' -runs 1 -time 4s -profiles bench-out/profiles
 	go tool pprof -proto bin/ringraft bench-out/profiles/* >cmd/ringraft/cpu.pgo
 
 # plots draws the ratios to Redis in OUT as docs/plots/redis.svg.
