@@ -73,7 +73,7 @@ func (p *planner) diskRelief(r held) *move {
 		}
 		cost := p.coldCost(g, to)
 		better := cost < lowest || cost == lowest && best >= 0 && !n.takes
-		if better && p.suitsCold(g, to) && p.keepsSpread(g, r.place, p.hosts[home].Zone, n.Zone) {
+		if better && p.suitsCold(g, to) && p.keepsSpread(g, r.place, &p.hosts[home], &p.hosts[to]) {
 			best, lowest = to, cost
 		}
 	}

@@ -1,9 +1,6 @@
 package placement
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // This file places the replicas of a first map that has roles. The warm ones are spread like those of a map without roles, and then each
 // group gets its cold ones.
@@ -16,8 +13,9 @@ func firstGroups(nodes []Node, n, voters int, s Settings) ([]Group, error) {
 			len(nodes)-len(data), len(nodes), voters, least)
 	}
 	bySetting := voters - s.wantedWarm(voters)
-	forZones := min(voters, countZones(nodes)) - countZones(data)
-	cold := min(max(bySetting, voters-len(data), forZones), mostCold(voters))
+	forZones := min(voters, countDomains(nodes, zoneOf)) - countDomains(data, zoneOf)
+	forMachines := min(voters, countDomains(nodes, machineOf)) - countDomains(data, machineOf)
+	cold := min(max(bySetting, voters-len(data), forZones, forMachines), mostCold(voters))
 	groups := newGroups(data, n, voters-cold)
 	if cold > 0 {
 		addCold(groups, nodes, cold, cold > bySetting)
@@ -25,16 +23,7 @@ func firstGroups(nodes []Node, n, voters int, s Settings) ([]Group, error) {
 	return groups, nil
 }
 
-// countZones counts a node without a zone as one.
-func countZones(nodes []Node) int {
-	zones := map[string]bool{}
-	for _, n := range nodes {
-		zones[cmp.Or(n.Zone, "/"+n.ID)] = true
-	}
-	return len(zones)
-}
-
-// addCold gives each group cold replicas: in the emptiest zones, on the nodes with the fewest replicas, and beside the fewest of the same
+// addCold gives each group cold replicas: in the emptiest domains, on the nodes with the fewest replicas, and beside the fewest of the same
 // warm ones.
 func addCold(groups []Group, nodes []Node, cold int, onlyWitnesses bool) {
 	t := newTally(len(nodes))
@@ -56,7 +45,7 @@ func addCold(groups []Group, nodes []Node, cold int, onlyWitnesses bool) {
 					free = append(free, node)
 				}
 			}
-			node := t.best(inEmptiestZones(nodes, free, members[i]), warm)
+			node := t.best(farthestFrom(nodes, free, members[i]), warm)
 			t.add(node, warm)
 			members[i] = append(members[i], node)
 			g.Replicas = append(g.Replicas, Replica{Node: nodes[node].ID, Generation: 1})

@@ -92,7 +92,7 @@ func (p *planner) movesOn(m *move) bool {
 	here.weight += m.group.weight
 	for i := range p.hosts {
 		if next := &p.hosts[i]; i != m.to && gain(m.group.weight, &here, next) > 0 && p.suits(m.group, i) &&
-			p.keepsSpread(m.group, m.from, here.Zone, next.Zone) {
+			p.keepsSpread(m.group, m.from, &here, next) {
 			return true
 		}
 	}

@@ -82,16 +82,36 @@ func (p *planner) emptyLeaving(g *hostedGroup) *move {
 func (p *planner) spreadZones(g *hostedGroup) *move {
 	for from := range g.Replicas {
 		home := &p.hosts[g.nodes[from]]
-		if p.neighbours(g, home.Zone, from) == 0 || g.shifts {
+		if !sharesZone(p.neighbours(g, home, from)) || g.shifts {
 			continue
 		}
 		m := p.best(g, from, p.rolesInstead(g, from), true)
 		if m == nil {
 			continue
 		}
-		zone := p.hosts[m.to].Zone
-		if zone != "" && p.neighbours(g, zone, from) == 0 && (m.cold || !p.space.costsRoom(m.to, g.ID)) {
+		to := &p.hosts[m.to]
+		if to.Zone != "" && !sharesZone(p.neighbours(g, to, from)) && (m.cold || !p.space.costsRoom(m.to, g.ID)) {
 			return m.because("shares zone " + home.Zone + " with another one")
+		}
+	}
+	return nil
+}
+
+// spreadMachines moves a replica off a machine that has another one, if a node is farther from the others, and no limit falls.
+func (p *planner) spreadMachines(g *hostedGroup) *move {
+	for from := range g.Replicas {
+		home := &p.hosts[g.nodes[from]]
+		atHome := p.neighbours(g, home, from)
+		if !sharesMachine(atHome) || g.shifts {
+			continue
+		}
+		m := p.best(g, from, p.rolesInstead(g, from), true)
+		if m == nil {
+			continue
+		}
+		to := &p.hosts[m.to]
+		if to.Machine != "" && p.neighbours(g, to, from) < atHome && (m.cold || !p.space.costsRoom(m.to, g.ID)) {
+			return m.because("shares machine " + home.Machine + " with another one")
 		}
 	}
 	return nil
@@ -152,13 +172,13 @@ func (p *planner) best(g *hostedGroup, from int, roles roleChoice, patient bool)
 // candidate rates a node for a replica instead of the one at a place.
 func (p *planner) candidate(g *hostedGroup, from, node int, roles roleChoice) (c candidate, suits bool) {
 	n := &p.hosts[node]
-	c = candidate{node: node, neighbours: p.neighbours(g, n.Zone, from)}
+	c = candidate{node: node, neighbours: p.neighbours(g, n, from)}
 	_, reads := g.reader(n.ID) // a reader has its records in memory, so it begins to vote as a warm replica
 	if (!roles.cold || reads) && p.suits(g, node) {
 		if roles.cold {
 			c.wrongRole = 1
 		}
-		c.crowding = p.crowding(g, n.Zone, from)
+		c.crowding = p.crowding(g, n, from)
 		c.load = p.loadWith(g, from, node)
 		return c, true
 	}
@@ -220,12 +240,12 @@ func (p *planner) fits(g *hostedGroup, node int) bool {
 	return n.memory <= 0 || n.bytes+g.bytes <= n.memory/100*Fullest
 }
 
-// neighbours counts the replicas of a group in a zone, without the one at a place.
-func (p *planner) neighbours(g *hostedGroup, zone string, without int) (count int) {
+// neighbours adds up the closeness of a node to the replicas of a group, without the one at a place.
+func (p *planner) neighbours(g *hostedGroup, n *host, without int) (rating int) {
 	for place, node := range g.nodes {
-		if place != without && zone != "" && p.hosts[node].Zone == zone {
-			count++
+		if place != without {
+			rating += closeness(&n.Node, &p.hosts[node].Node)
 		}
 	}
-	return count
+	return rating
 }

@@ -70,7 +70,7 @@ func (m Map) plan(r Report) *planner {
 	p.meet(p.replaceLost, p.addMissing, p.dropSurplus, p.emptyLeaving, p.wakeForOutage, p.restoreWarm)
 	balanced := m.Settings.Unbalanced == 0
 	if balanced {
-		p.meet(p.spreadZones, p.spreadWarm)
+		p.meet(p.spreadZones, p.spreadMachines, p.spreadWarm)
 	}
 	p.coolSurplus()
 	p.waiting = p.waiting || p.countReaderRepairs() > 0

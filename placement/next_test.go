@@ -17,14 +17,16 @@ type walk struct {
 	*rapid.T
 	Map
 	Report
-	zones []string
-	moves int
-	roles bool // it may have witnesses and cold replicas
+	zones    []string
+	machines int // in each zone; 0 if the nodes name none
+	moves    int
+	roles    bool // it may have witnesses and cold replicas
 }
 
 func newWalk(t *rapid.T) *walk {
 	w := &walk{T: t, Report: Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[Site]bool{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}}}
 	w.zones = rapid.SampledFrom([][]string{{""}, {"a", "b", "c"}}).Draw(t, "zones")
+	w.machines = rapid.SampledFrom([]int{0, 0, 2, 4}).Draw(t, "machines")
 	limited := rapid.Bool().Draw(t, "limited")
 	var nodes []Node
 	for i := range rapid.IntRange(1, 9).Draw(t, "nodes") {
@@ -142,7 +144,11 @@ func (w *walk) check() {
 }
 
 func (w *walk) node(i int) Node {
-	return Node{ID: fmt.Sprintf("n%d", i), Incarnation: fmt.Sprint(w.Epoch), Zone: w.zones[i%len(w.zones)]}
+	n := Node{ID: fmt.Sprintf("n%d", i), Incarnation: fmt.Sprint(w.Epoch), Zone: w.zones[i%len(w.zones)]}
+	if w.machines > 0 {
+		n.Machine = fmt.Sprint(n.Zone, i%w.machines)
+	}
+	return n
 }
 
 // event changes a node or a group.
@@ -342,6 +348,9 @@ func (w *walk) checkSettled() {
 		for _, r := range g.Replicas {
 			home, _ := w.Node(r.Node)
 			in[home.Zone]++
+			if home.Machine != "" {
+				in[home.Machine]++
+			}
 		}
 		for _, r := range g.Replicas {
 			home, _ := w.Node(r.Node)
@@ -352,7 +361,10 @@ func (w *walk) checkSettled() {
 				if n.Zone != "" && in[home.Zone] > 1 && in[n.Zone] == 0 {
 					w.Fatalf("group %d has two replicas in zone %s, and %s could take one", g.ID, home.Zone, n.ID)
 				}
-				if n.Zone == home.Zone && home.State == Member && len(w.Memory) == 0 && !g.IsCold(home.ID) && w.uneven(g.ID, home.ID, n.ID) {
+				if n.Zone == home.Zone && n.Machine != "" && in[home.Machine] > 1 && in[n.Machine] == 0 {
+					w.Fatalf("group %d has two replicas on machine %s, and %s could take one", g.ID, home.Machine, n.ID)
+				}
+				if n.Zone == home.Zone && n.Machine == home.Machine && home.State == Member && len(w.Memory) == 0 && !g.IsCold(home.ID) && w.uneven(g.ID, home.ID, n.ID) {
 					w.Fatalf("group %d should move from %s to %s", g.ID, home.ID, n.ID)
 				}
 			}

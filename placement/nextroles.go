@@ -107,33 +107,34 @@ func (p *planner) rolesInstead(g *hostedGroup, from int) roleChoice {
 	return roleChoice{cold: warm >= p.Settings.wantedWarm(voters), coldOnWitness: true, coldIfFull: from >= 0 && g.cold[from]}
 }
 
-// crowding rates a zone for a warm replica instead of the one at a place. Lower is better. It counts the other warm ones there. If there is
-// none, a zone for readers is best, since it then needs no reader.
-func (p *planner) crowding(g *hostedGroup, zone string, without int) (count int) {
+// crowding rates a node for a warm replica instead of the one at a place. Lower is better. It adds up the closeness to the other warm ones.
+// If that is 0, a zone for readers is best, since it then needs no reader.
+func (p *planner) crowding(g *hostedGroup, n *host, without int) (rating int) {
 	for place, node := range g.nodes {
-		if place != without && !g.cold[place] && zone != "" && p.hosts[node].Zone == zone {
-			count++
+		if place != without && !g.cold[place] {
+			rating += closeness(&n.Node, &p.hosts[node].Node)
 		}
 	}
-	if count == 0 && p.Settings.MemoryCopies != 0 && p.readersIn(zone) > 0 {
+	if rating == 0 && p.Settings.MemoryCopies != 0 && p.readersIn(n.Zone) > 0 {
 		return -1
 	}
-	return count
+	return rating
 }
 
-// keepsSpread reports whether another zone is at least as good for the replica at a place.
-func (p *planner) keepsSpread(g *hostedGroup, place int, zone, other string) bool {
-	more := p.neighbours(g, other, place) - p.neighbours(g, zone, place)
-	return more < 0 || more == 0 && (g.cold[place] || p.crowding(g, other, place) <= p.crowding(g, zone, place))
+// keepsSpread reports whether the failure domains of another node are at least as good for the replica at a place.
+func (p *planner) keepsSpread(g *hostedGroup, place int, home, other *host) bool {
+	more := p.neighbours(g, other, place) - p.neighbours(g, home, place)
+	return more < 0 || more == 0 && (g.cold[place] || p.crowding(g, other, place) <= p.crowding(g, home, place))
 }
 
 // staysSpread is keepsSpread for a node that takes over from the replica at a place: with a new replica, or with its cold one.
 func (p *planner) staysSpread(g *hostedGroup, place, node int) bool {
-	zone, other := p.hosts[g.nodes[place]].Zone, p.hosts[node].Zone
+	home := &p.hosts[g.nodes[place]]
+	other := &p.hosts[node]
 	if slices.Contains(g.nodes, node) {
-		return p.crowding(g, other, place) <= p.crowding(g, zone, place)
+		return p.crowding(g, other, place) <= p.crowding(g, home, place)
 	}
-	return p.keepsSpread(g, place, zone, other)
+	return p.keepsSpread(g, place, home, other)
 }
 
 // mayRelieve reports whether a node can take over the memory of the warm replica at a place.
@@ -171,7 +172,7 @@ func (p *planner) wakeWhere(g *hostedGroup, hasRoom func(*hostedGroup, int) bool
 		if !p.mayWake(g, place) || !hasRoom(g, node) {
 			continue
 		}
-		c := candidate{node: node, crowding: p.crowding(g, p.hosts[node].Zone, -1), load: p.loadWith(g, -1, node)}
+		c := candidate{node: node, crowding: p.crowding(g, &p.hosts[node], -1), load: p.loadWith(g, -1, node)}
 		if best.node < 0 || c.beats(best) {
 			best = c
 		}
@@ -257,23 +258,26 @@ func (p *planner) restoreWarm(g *hostedGroup) *move {
 			continue
 		}
 		m := p.best(g, place, roleChoice{}, true)
-		if m != nil && p.fitsByRecords(g, m.to) && p.keepsSpread(g, place, p.hosts[node].Zone, p.hosts[m.to].Zone) {
+		if m != nil && p.fitsByRecords(g, m.to) && p.keepsSpread(g, place, &p.hosts[node], &p.hosts[m.to]) {
 			return m.because("has no room in memory")
 		}
 	}
 	return nil
 }
 
-// spreadWarm wakes a cold replica in a better zone than that of a warm one, if no limit falls.
+// spreadWarm wakes a cold replica in a better failure domain than that of a warm one, if no limit falls.
 func (p *planner) spreadWarm(g *hostedGroup) *move {
 	for at, node := range g.nodes {
 		if !p.mayTrade(g, at) || !p.fits(g, node) || p.space.costsRoom(node, g.ID) {
 			continue
 		}
 		for place, home := range g.nodes {
-			zone := p.hosts[home].Zone
-			if !g.cold[place] && p.crowding(g, p.hosts[node].Zone, place) < p.crowding(g, zone, place) {
-				return p.relieving(g, place, node, "is in a zone that needs it less")
+			if !g.cold[place] && p.crowding(g, &p.hosts[node], place) < p.crowding(g, &p.hosts[home], place) {
+				why := "is in a zone that needs it less"
+				if p.hosts[home].Zone == p.hosts[node].Zone {
+					why = "shares its machine with another copy in memory"
+				}
+				return p.relieving(g, place, node, why)
 			}
 		}
 	}
@@ -349,7 +353,7 @@ func (p *planner) coolest(g *hostedGroup, held []int64) (coolest int) {
 			continue
 		}
 		n := &p.hosts[node]
-		c := candidate{crowding: p.crowding(g, n.Zone, place), load: (n.weight - g.weight/2) / n.size}
+		c := candidate{crowding: p.crowding(g, n, place), load: (n.weight - g.weight/2) / n.size}
 		if p.space != nil {
 			c.load = -float64(p.space.limitOn(node, held[node]))
 		}

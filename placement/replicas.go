@@ -1,12 +1,15 @@
 package placement
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // spread chooses which nodes hold the replicas of each group, and in which
 // order of preference. Groups and nodes are indices; replicas is at most the
-// number of nodes. The outcome depends on the numbers and the zones alone.
+// number of nodes. The outcome depends on the numbers and the failure domains alone.
 //
-// A group is in as many zones as possible. Without zones, no two nodes differ by
+// A group is in as many zones and machines as possible. Without these, no two nodes differ by
 // more than one replica, nor by more than one group that prefers them.
 // Second preferences are such that the groups of a node that fails
 // even out with those that the others lead already.
@@ -28,7 +31,7 @@ func spread(groups int, nodes []Node, replicas int) [][]int {
 func chooseMembers(groups int, nodes []Node, replicas int) [][]int {
 	n := len(nodes)
 	t := newTally(n)
-	zoned := slices.ContainsFunc(nodes, func(n Node) bool { return n.Zone != "" })
+	located := slices.ContainsFunc(nodes, func(n Node) bool { return n.Zone != "" || n.Machine != "" })
 	members := make([][]int, groups)
 	for g := range members {
 		free := make([]int, n)
@@ -37,8 +40,10 @@ func chooseMembers(groups int, nodes []Node, replicas int) [][]int {
 		}
 		for range replicas {
 			options := free
-			if zoned {
-				options = t.inIdlestZones(nodes, inEmptiestZones(nodes, free, members[g]))
+			if located {
+				options = farthestFrom(nodes, free, members[g])
+				options = t.inIdlest(zoneOf, nodes, options)
+				options = t.inIdlest(machineOf, nodes, options)
 			}
 			node := t.best(options, members[g])
 			members[g] = append(members[g], node)
@@ -51,33 +56,32 @@ func chooseMembers(groups int, nodes []Node, replicas int) [][]int {
 	return members
 }
 
-// inEmptiestZones returns the free nodes whose zones have the fewest members. A node without a zone shares none.
-func inEmptiestZones(nodes []Node, free, members []int) []int {
-	used := map[string]int{}
-	for _, node := range members {
-		used[nodes[node].Zone]++
-	}
-	delete(used, "")
-	fewest := len(members)
+// farthestFrom returns the free nodes that are least close to the members.
+func farthestFrom(nodes []Node, free, members []int) []int {
+	ratings := make([]int, len(nodes))
+	lowest := math.MaxInt
 	for _, node := range free {
-		fewest = min(fewest, used[nodes[node].Zone])
+		for _, member := range members {
+			ratings[node] += closeness(&nodes[node], &nodes[member])
+		}
+		lowest = min(lowest, ratings[node])
 	}
-	return slices.DeleteFunc(slices.Clone(free), func(node int) bool { return used[nodes[node].Zone] > fewest })
+	return slices.DeleteFunc(slices.Clone(free), func(node int) bool { return ratings[node] > lowest })
 }
 
-// inIdlestZones returns the options in the zones that have the most nodes with the fewest replicas. Otherwise the last of those could all be
-// in one zone, and a group can take only one of them.
-func (t tally) inIdlestZones(nodes []Node, options []int) []int {
+// inIdlest returns the options in the domains that have the most nodes with the fewest replicas. Otherwise the last of those could all be
+// in one domain, and a group can take only one of them.
+func (t tally) inIdlest(d domain, nodes []Node, options []int) []int {
 	fewest := t.count[t.best(options, nil)]
 	idle := map[string]int{}
 	most := 0
 	for _, node := range options {
 		if t.count[node] == fewest {
-			idle[nodes[node].Zone]++
-			most = max(most, idle[nodes[node].Zone])
+			idle[d(nodes[node])]++
+			most = max(most, idle[d(nodes[node])])
 		}
 	}
-	return slices.DeleteFunc(options, func(node int) bool { return idle[nodes[node].Zone] < most })
+	return slices.DeleteFunc(options, func(node int) bool { return idle[d(nodes[node])] < most })
 }
 
 // preferLeaders puts one member of each group first, so that no node is first in

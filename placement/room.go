@@ -230,22 +230,33 @@ func (p *planner) atRest() bool {
 	})
 }
 
+// placesAt returns how many warm copies of slots the nodes can hold at a limit, if each slot is in as many domains as possible.
+func (p *planner) placesAt(limit int64, d domain) (places int) {
+	byDomain := map[string]int{}
+	for i, n := range p.hosts {
+		if n.takesWarm() {
+			byDomain[d.name(n.Node)] += sort.Search(Slots, func(slots int) bool { return p.space.limitOn(i, int64(slots+1)*slotShare) < limit })
+		}
+	}
+	most := max(min(p.wanted, p.fewestWarm)-len(byDomain)+1, 1) * Slots
+	for _, slots := range byDomain {
+		places += min(slots, most)
+	}
+	return places
+}
+
 // tooCoarse reports whether a data node has no warm replica, or the nodes could have a higher limit if single slots could move. While nodes keep room
 // for a copy of the largest group, it also holds until all groups are halved alike.
 func (p *planner) tooCoarse() bool {
 	higher := p.space.limit() + p.space.limit()/splitGain
-	nodes, idle, zones := 0, false, map[string]int{}
+	nodes, idle := 0, false
 	for i, n := range p.hosts {
 		if n.takesWarm() {
 			nodes, idle = nodes+1, idle || p.space.held[i] == 0
-			zones[cmp.Or(n.Zone, "node "+n.ID)] += sort.Search(Slots, func(slots int) bool { return p.space.limitOn(i, int64(slots+1)*slotShare) < higher })
 		}
 	}
 	warm := p.fewestWarm
-	places, perZone := 0, max(min(p.wanted, warm)-len(zones)+1, 1)*Slots
-	for _, slots := range zones {
-		places += min(slots, perZone)
-	}
+	places := min(p.placesAt(higher, zoneOf), p.placesAt(higher, machineOf))
 	uneven := p.space.spare > 0 && p.leastRoom() > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return 3*p.space.shares[g.ID] < 2*p.space.largest })
 	return nodes > warm && len(p.Groups) < p.mostGroups(nodes) && p.space.limit() >= 2*MinCapacity && (idle || uneven || places >= p.warmSlots())
 }

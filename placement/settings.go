@@ -105,7 +105,7 @@ func settings() []setting {
 			field: func(s *Settings) *int64 { return &s.MaxBytes },
 		},
 		{
-			name: "max-value-bytes", meaning: "maximum value size",
+			name: "max-value-bytes", meaning: "maximum value size. At 16MiB, Redis clients can store strings of up to 512 MiB, and elements of up to 64 MiB",
 			least: 1, most: 16 << 20, usual: 16 << 20,
 			field: func(s *Settings) *int64 { return &s.MaxValueBytes },
 		},

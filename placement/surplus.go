@@ -69,7 +69,7 @@ func (p *planner) compareUse(g *hostedGroup, a, b int) int {
 	return cmp.Or(
 		falseFirst(p.works(g, a), p.works(g, b)),
 		falseFirst(first.fit, second.fit),
-		cmp.Compare(p.neighbours(g, second.Zone, b), p.neighbours(g, first.Zone, a)),
+		cmp.Compare(p.neighbours(g, second, b), p.neighbours(g, first, a)),
 		falseFirst(!g.cold[a], !g.cold[b]),
 		cmp.Compare(second.weight/second.size, first.weight/first.size),
 	)

@@ -90,6 +90,13 @@ groups:
         annotations:
           summary: A cold replica should be in memory, and is not
           description: Look at `ringraft cluster status`, and wait while the replica is waking; if it stays cold, read the node's log, and check its --memory.
+      - alert: RingraftMajorityOnOneMachine
+        expr: max(ringraft_problems{kind="shared_machine"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The loss of one machine would stop a group
+          description: Find its nodes with `ringraft cluster health`, and move one of these nodes to another machine, or add a node on one.
       - alert: RingraftNodeStopping
         expr: max(ringraft_problems{kind="stopping"}) > 0
         for: 10m

@@ -68,6 +68,7 @@ type Facts struct {
 	ColdReplicas      bool `since:"57"` // witnesses, and the setting memory-copies
 	FewerReplicas     bool `since:"58"` // the setting replicas can be lowered, and groups split on demand
 	Tenants           bool `since:"59"` // the switch Tenants, the operation Evict, and up to 1,024 databases with a rule for each
+	Machines          bool `since:"59"` // the map has the machine of each node, and data nodes claim their turn to stop
 	NamedSeries       bool `since:"59"` // a series can begin with the names of its keyspace events
 }
 

@@ -210,6 +210,8 @@ func CapacityAdvice(m placement.Map) string {
 		return advice
 	case m.Nodes[0].Zone != "":
 		return advice + ", or add nodes in each zone"
+	case m.Nodes[0].Machine != "":
+		return advice + ", or add nodes on further machines"
 	}
 	return advice + ", or add nodes"
 }

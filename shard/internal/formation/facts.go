@@ -24,14 +24,15 @@ type Facts struct {
 
 // Flags are the parts of shard.Config that matter for the start.
 type Flags struct {
-	Node, Peer, Zone string
-	Init             map[string]string // the founders' addresses, by id; it has Node unless it is empty
-	Join             []string
-	Hash             op.Hash
-	RequireHash      bool
-	Replicas         int
-	Witness          bool
-	Restore          bool // this or another founder wants the new cluster to wait for a restore
+	Node, Peer    string
+	Zone, Machine string
+	Init          map[string]string // the founders' addresses, by id; it has Node unless it is empty
+	Join          []string
+	Hash          op.Hash
+	RequireHash   bool
+	Replicas      int
+	Witness       bool
+	Restore       bool // this or another founder wants the new cluster to wait for a restore
 }
 
 func (f Flags) founders() []string { return sortedKeys(f.Init) }

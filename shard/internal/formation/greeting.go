@@ -25,6 +25,7 @@ type Greeting struct {
 	Restore     bool              `codec:"restore,omitempty"` // see Flags
 
 	// Releases up to 1.3.0 send none of these.
+	Machine     string `codec:"machine,omitempty"`
 	Fingerprint string `codec:"fingerprint,omitempty"` // tells clusters apart without revealing their ids
 	SameAddress bool   `codec:"sameAddress,omitempty"` // the cluster lists the asker's id at the asker's address
 	AskerRan    bool   `codec:"askerRan,omitempty"`    // the asker's incarnation may have voted in the cluster
@@ -61,6 +62,7 @@ func (f Facts) Greet(asker Asker) Greeting {
 		if slices.Contains(g.Init, asker.Node) {
 			g.Incarnation = f.Disk.Incarnation
 			g.Zone = f.Flags.Zone
+			g.Machine = f.Flags.Machine
 		}
 	}
 	return g
@@ -82,6 +84,7 @@ func (f Facts) greetAsMember(asker Asker, g *Greeting) {
 		g.Incarnation = f.Disk.Incarnation
 		g.Cluster = f.Disk.Cluster
 		g.Zone = f.Flags.Zone
+		g.Machine = f.Flags.Machine
 		g.Peer = f.Flags.Peer
 		g.Epoch = f.Disk.Map.Epoch
 		if isFellowFounder {

@@ -48,6 +48,7 @@ const (
 	OneInMemory    // a group with cold replicas has a single warm one
 	NotWoken       // a replica should be warm, and is cold or waking
 	WritesFail     // a majority of a group runs, but does not store its entries
+	SharedMachine  // a group would have no majority without one machine
 )
 
 var causeNames = [...]string{
@@ -56,12 +57,12 @@ var causeNames = [...]string{
 	RecordMemory: "record_memory", ClientMemory: "client_memory", ManyClients: "many_clients", HotKey: "hot_key",
 	MuchProtected: "much_protected", ManySessions: "many_sessions", Behind: "behind", FewCopies: "few_copies", Stopping: "stopping",
 	Migrating: "migrating", LostWrites: "lost_writes", SnapshotDamaged: "snapshot_damaged", ArchiveTrouble: "archive", AwaitsRestore: "awaits_restore",
-	NoneInMemory: "none_in_memory", OneInMemory: "one_in_memory", NotWoken: "not_woken", WritesFail: "writes_fail",
+	NoneInMemory: "none_in_memory", OneInMemory: "one_in_memory", NotWoken: "not_woken", WritesFail: "writes_fail", SharedMachine: "shared_machine",
 }
 
 var worstFirst = [len(causeNames)]Cause{
 	Unformed, NoMajority, NoLeader, NoneInMemory, NoSpace, WritesFail, AwaitsRestore, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, LostWrites, DiskSlow, BadCertificate, Silent, Stopping,
-	OneInMemory, ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, NotWoken, ArchiveTrouble, Migrating, HotKey,
+	OneInMemory, ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, NotWoken, ArchiveTrouble, SharedMachine, Migrating, HotKey,
 }
 
 // Causes returns all causes, the worst first.
@@ -95,7 +96,7 @@ func (c Cause) patience() time.Duration {
 	switch c {
 	case NoMajority, NoSpace, WritesFail, DiskFull:
 		return 2 * time.Second
-	case Behind, Stopping, NotWoken:
+	case Behind, Stopping, NotWoken, SharedMachine:
 		return time.Minute
 	}
 	return 10 * time.Second
@@ -134,6 +135,8 @@ func (p Problem) String() string {
 		return groupsHave + " no majority that stores writes: check the disk and the log of " + nodes + ", and start the nodes that are down"
 	case OneInMemory:
 		return groupsHave + " only one copy in memory, on " + nodes + ": stop no node until another copy has loaded; start the data nodes that are down, or add one"
+	case SharedMachine:
+		return p.sharing("one machine")
 	case NotWoken:
 		return nodes + plural(len(p.Nodes), " has", " have") + " not loaded " + groups + " into memory yet: wait while the replica is waking; if it stays cold, read the node's log, and check its --memory"
 	case NoSpace, DiskFull:
@@ -246,6 +249,9 @@ func (h Health) Now(p Problem) string {
 	}
 	if p.Cause == ArchiveTrouble && h.archive != "" {
 		return h.archive
+	}
+	if p.Cause == SharedMachine && h.machines[p.Nodes[0]] != "" {
+		return p.sharing("machine " + h.machines[p.Nodes[0]])
 	}
 	if p.Cause == NoMajority {
 		return p.String() + "; " + Remedy(p.Groups...)

@@ -34,7 +34,7 @@ func TestWitnessesAreAMinorityOfTheMetaGroup(t *testing.T) {
 			}
 		}
 		var voters []string
-		for _, r := range newVoterZones(cluster, members).voters {
+		for _, r := range newVoterDomains(cluster, members).voters {
 			voters = append(voters, r.Node)
 		}
 		if got := strings.Join(voters, " "); got != c.want || next.do != voterNone {
