@@ -16,7 +16,7 @@ BUILD = -trimpath -pgo=$(PGO) $(VCS)
 SIMULATIONS = ./integration/sim/...
 PROCESSES = ./integration/process/... ./integration/redis ./integration/deploy
 
-.PHONY: run build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist check-chart clean
+.PHONY: run build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist programs image check-chart clean
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft. It builds without the profile, and so shares
 # Go's build cache with "go install" and with test.
@@ -263,20 +263,40 @@ check-browser:
 # only that one.
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 VERSION ?= $(shell sed -n 's/^const release = "v\(.*\)"/\1/p' server/version.go)
+LINUX_ARCHS = $(patsubst linux/%,%,$(filter linux/%,$(PLATFORMS)))
 dist:
 	@rm -rf dist && mkdir -p dist/share
-	@go build -o dist/share/ringraft ./cmd/ringraft && dist/share/ringraft man dist/share/man && gzip -9n dist/share/man/*
+	@$(MAKE) --no-print-directory programs
+	@cp dist/ringraft-$$(go env GOHOSTOS)-$$(go env GOHOSTARCH) dist/share/ringraft 2>/dev/null || go build -o dist/share/ringraft ./cmd/ringraft
+	@dist/share/ringraft man dist/share/man && gzip -9n dist/share/man/*
 	@set -e; for shell in bash zsh fish; do dist/share/ringraft completion $$shell >dist/share/$$shell; done
-	@set -e; for platform in $(PLATFORMS); do \
-		os=$${platform%/*} arch=$${platform#*/}; program=dist/ringraft-$$os-$$arch; echo $$program; \
-		CGO_ENABLED=0 GOOS=$$os GOARCH=$$arch go build $(BUILD) -ldflags=-s -o $$program ./cmd/ringraft; \
-		[ $$os = linux ] || continue; \
+	@set -e; for arch in $(LINUX_ARCHS); do \
 		for kind in deb rpm; do \
-			VERSION=$(VERSION) ARCH=$$arch PROGRAM=$$program go run $(NFPM) package --config deploy/packages/nfpm.yaml --packager $$kind --target dist; \
+			VERSION=$(VERSION) ARCH=$$arch PROGRAM=dist/ringraft-linux-$$arch go run $(NFPM) package --config deploy/packages/nfpm.yaml --packager $$kind --target dist; \
 		done; \
 	done
 	@rm -r dist/share
 	@cd dist && sha256sum * >SHA256SUMS
+
+# programs builds only the programs of dist. PROGRAM=FILE takes a built one instead, if PLATFORMS names only its platform.
+PROGRAM =
+programs:
+	@mkdir -p dist
+	@set -e; for platform in $(PLATFORMS); do \
+		os=$${platform%/*} arch=$${platform#*/}; program=dist/ringraft-$$os-$$arch; echo $$program; \
+		if [ -z "$(PROGRAM)" ]; then \
+			CGO_ENABLED=0 GOOS=$$os GOARCH=$$arch go build $(BUILD) -ldflags=-s -o $$program ./cmd/ringraft; \
+		elif [ $$(go version -m "$(PROGRAM)" | grep -cwE "GOOS=$$os|GOARCH=$$arch") = 2 ]; then \
+			[ "$(PROGRAM)" -ef $$program ] || install "$(PROGRAM)" $$program; \
+		else \
+			echo "$(PROGRAM) is no program for $$platform: set PLATFORMS to its platform" >&2; exit 1; \
+		fi; \
+	done
+
+# image builds the container image for the Linux platforms, as dist/image.tar and dist/image-redis.tar. It needs no Docker.
+image:
+	@$(MAKE) --no-print-directory programs PLATFORMS="$(LINUX_ARCHS:%=linux/%)"
+	@deploy/docker/build.sh $(VERSION) $(LINUX_ARCHS)
 
 # check-chart checks the Helm chart, and starts nodes as it says. Needs helm.
 check-chart:

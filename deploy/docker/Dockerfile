@@ -1,27 +1,22 @@
 # docker build -f deploy/docker/Dockerfile -t ringraft .
 # With --target redis, the image has the default command and the user handling of Redis's.
+
+# make image replaces this stage with a directory. The other stages must have no RUN: they are built without an emulator.
 FROM golang:1.26 AS build
+COPY deploy/docker/rootfs.sh /
+RUN /rootfs.sh "$(dpkg --print-architecture)" /rootfs
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/ringraft/cpu.pgo -ldflags=-s -o /ringraft ./cmd/ringraft
 
-FROM debian:13-slim AS base
-# Health checks need a shell and redis-cli. Valkey's client has the BSD license.
-# The user redis has the id that it has in Redis's image. Any user may create the data directory in /data.
-RUN groupadd --system --gid 999 redis && useradd --system --uid 999 --gid redis redis \
- && apt-get update && apt-get install --yes --no-install-recommends valkey-tools && rm -rf /var/lib/apt/lists/* \
- && ln -s /usr/bin/valkey-cli /usr/local/bin/redis-cli \
- && ln -s /ringraft /usr/local/bin/ringraft \
- && ln -s docker-entrypoint.sh /usr/local/bin/redis-server \
- && ln -s docker-entrypoint.sh /usr/local/bin/valkey-server \
- && mkdir -m 1777 /data \
- && redis-cli --version && setpriv --version
+FROM scratch AS base
+COPY --from=build /rootfs /
 COPY deploy/docker/entrypoint.sh /usr/local/bin/docker-entrypoint.sh
+COPY LICENSE NOTICE /usr/share/doc/ringraft/
 COPY --from=build /ringraft /ringraft
-# For relays to webhooks, NATS and Kafka over TLS.
-COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 VOLUME /data
 ENV RINGRAFT_DATA=/data/node
 # Without RINGRAFT_ID, the node is one Redis on port 6379. It then needs RINGRAFT_REQUIREPASS, certificates or --insecure.
@@ -35,6 +30,6 @@ FROM base AS redis
 USER 0:65532
 CMD ["redis-server"]
 
-FROM base
+FROM base AS default
 USER 65532:65532
 CMD ["server"]
