@@ -235,6 +235,7 @@ func TestRolesNeverEvict(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		w := &walk{T: t, zones: rapid.SampledFrom([][]string{{""}, {"a", "b"}, {"a", "b", "c"}}).Draw(t, "zones")}
+		w.machines = rapid.IntRange(0, 4).Draw(t, "machines")
 		var nodes []Node
 		for i, room := range rapid.SliceOfN(rapid.Int64Range(500, 1500), 3, 6).Draw(t, "rooms") {
 			nodes = append(nodes, w.node(i))

@@ -96,7 +96,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The loss of one machine would stop a group
-          description: Find its nodes with `ringraft cluster health`, and move one of these nodes to another machine, or add a node on one.
+          description: Find its nodes with `ringraft cluster health`, and move one of these nodes to another machine, or add a node on one; if other machines only lack room, lower max-bytes.
       - alert: RingraftNodeStopping
         expr: max(ringraft_problems{kind="stopping"}) > 0
         for: 10m

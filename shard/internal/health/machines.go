@@ -33,5 +33,5 @@ func (d *diagnosis) checkMachines(m placement.Map) (machines map[string]string) 
 // sharing returns the sentence of SharedMachine.
 func (p Problem) sharing(machine string) string {
 	return GroupsHave(p.Groups) + " a majority on " + machine + ", which runs " + names(p.Nodes) +
-		": move one of these nodes to another machine, or add a node on one"
+		": move one of these nodes to another machine, or add a node on one; if other machines only lack room, lower max-bytes"
 }
