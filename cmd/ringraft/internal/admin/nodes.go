@@ -95,7 +95,7 @@ func nodeStateAction(con *console.Console, state string, change func(m placement
 		if cmd.CLI.Bool("dry-run") {
 			return dryRunChange(ctx, cmd, func(m placement.Map) (placement.Map, error) { return change(m, args[0]) })
 		}
-		return console.Wrapf(cmd.Client.SetNode(ctx, args[0], state), "changing node %s", console.Quoted(args[0]))
+		return setState(ctx, cmd.Client, args[0], state)
 	})
 }
 

@@ -55,6 +55,7 @@ Examples:
 					&cli.BoolFlag{Name: "create", Usage: "add the user if there is none with this name"})...),
 				Action: con.ConnectedAction(1, 1, changeUser),
 			},
+			userApplyCommand(con),
 			{
 				Name: "limit", Usage: "change a user's limits", ArgsUsage: "NAME",
 				Description: `Only the given limits change, and 0 removes one. The user keeps its permissions, including the
@@ -115,18 +116,28 @@ func account(cmd *console.Invocation, name string) (a access.Account, err error)
 		return a, cmd.UsageErr
 	}
 	for flag, writes := range map[string]bool{"reads": false, "writes": true} {
-		for _, prefix := range console.SplitList(cmd.CLI.String(flag)) {
-			if prefix == "" {
-				return a, console.Usagef("--%s has an empty prefix; write * for all keys", flag)
-			}
-			a.Grants = append(a.Grants, access.Grant{Prefix: strings.TrimSuffix(prefix, "*"), Read: true, Write: writes})
+		a.Grants, err = withPrefixes(a.Grants, cmd.CLI.String(flag), writes)
+		if err != nil {
+			return a, console.Usagef("--%s %w", flag, err)
 		}
 	}
-	slices.SortFunc(a.Grants, func(a, b access.Grant) int { return strings.Compare(a.Prefix, b.Prefix) })
 	if a.May, err = access.ParseAbilities(console.SplitList(cmd.CLI.String("may"))); err != nil {
 		return a, console.Usagef("--may: %w", err)
 	}
 	return a, nil
+}
+
+// withPrefixes replaces either the grants to write, or those that only read, by a list of prefixes.
+func withPrefixes(grants []access.Grant, list string, writes bool) ([]access.Grant, error) {
+	grants = slices.DeleteFunc(slices.Clone(grants), func(g access.Grant) bool { return g.Write == writes })
+	for _, prefix := range console.SplitList(list) {
+		if prefix == "" {
+			return nil, errors.New("has an empty prefix; write * for all keys")
+		}
+		grants = append(grants, access.Grant{Prefix: strings.TrimSuffix(prefix, "*"), Read: true, Write: writes})
+	}
+	slices.SortStableFunc(grants, func(a, b access.Grant) int { return strings.Compare(a.Prefix, b.Prefix) })
+	return grants, nil
 }
 
 func addUser(ctx context.Context, cmd *console.Invocation, args []string) error {
