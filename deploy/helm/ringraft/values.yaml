@@ -1,12 +1,16 @@
 # The image that deploy/docker/Dockerfile makes.
 image:
   repository: ringraft
-  tag: latest # put a number such as "1.10" in quotes
+  tag: "" # the chart's version. Put a number such as "1.10" in quotes
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Number of nodes. To remove the last one, first run "ringraft cluster drain" and "ringraft cluster remove" for it.
+# Number of nodes. If you lower it, a Job first drains and removes the last ones. 0 only stops the cluster.
 nodes: 3
+scaleDown:
+  enabled: null # when Helm sees more pods than nodes. true runs the Job before each upgrade, and false never
+  timeoutSeconds: 240 # the drain is then cancelled. Keep Helm's --timeout a minute longer
+  deleteVolumes: true # of the removed nodes. A pod with such a volume cannot join again
 # Number of nodes that form the new cluster. Others join it. Set it to 0 once the cluster has formed: then
 # empty nodes can never form another one. Change it in no other way.
 initialNodes: 3
@@ -33,7 +37,12 @@ witness:
   affinity: null
 
 certs:
-  # Secret with the certificates: ca.crt, and POD.crt and POD.key for each pod. By default NAME-certs.
+  # The chart makes a CA in the Secret NAME-ca-key, and each pod issues its certificate when it starts.
+  # Clients find ca.crt in the Secret NAME-ca-cert. Do not use it with "helm template", which makes another CA each time.
+  generate: false
+  # More DNS names in the certificates of generate and certManager, such as that of a load balancer.
+  hosts: []
+  # Your own Secret with the certificates: ca.crt, and POD.crt and POD.key for each pod. By default NAME-certs.
   # The notes of the chart show how to make it.
   secret: ""
   # cert-manager issues and renews them instead, and also the certificate of the first user.
@@ -44,8 +53,9 @@ certs:
 # Use no certificates. Whoever reaches a pod can then read and change all data.
 insecure: false
 
-# An existing Secret with the password of the default user, as with requirepass in Redis.
+# A Secret with the password of the default user, as with requirepass in Redis.
 password:
+  generate: false # the chart makes the Secret if it is missing, by default as NAME-password. Not with "helm template"
   secret: ""
   key: password
 
@@ -56,11 +66,15 @@ redisTLS:
   minVersion: "" # "1.2" for old clients
 
 # Users of the cluster. Without any, whoever reaches a port for clients may do everything. The first one must be
-# an administrator. They log in with their certificates, or after "ringraft user secret NAME" with a secret.
+# an administrator. They log in with their certificates, or with a password from a Secret.
+# An upgrade changes only the fields that are named here, and resets those that you have deleted here.
 #   - {name: ops, may: admin}
-#   - {name: shop, writes: "shop:", reads: "prices:", may: scan}
+#   - {name: shop, writes: "shop:", reads: "prices:", may: scan, password: {secret: shop, key: password}}
+#   - {name: batch, reads: "shop:", maxConnections: 20, maxMemory: 64MiB, maxRate: 500, maxScriptMs: 100, off: true}
 users: []
-# Secret with ca.crt, tls.crt and tls.key of the first user. By default NAME-admin.
+# Remove the users that were listed above, and no longer are.
+pruneUsers: false
+# Secret with ca.crt, tls.crt and tls.key of the first user, if there is no password. By default NAME-admin.
 adminSecret: ""
 
 # Each node answers as a Redis Sentinel on port 26379, and appears as one Redis. Clients in cluster mode need false, or redisCluster.
@@ -92,7 +106,13 @@ archive:
   # An existing Secret with the private key in "key", for the recovery Job. With restore, the nodes get it too.
   identitySecret: ""
 
-# A Job for undo, history and snapshot restore, with memory of its own. Render it with "helm template", see docs/reference/install.md.
+jobs:
+  # Of the Jobs that apply the users and drain nodes.
+  resources: {} # {requests: {cpu: 100m, memory: 128Mi}, limits: {cpu: 1, memory: 128Mi}}
+  # More variables of all Jobs, such as RINGRAFT_USER and RINGRAFT_SECRET if the values name no administrator.
+  environment: {}
+
+# A Job for undo, history and snapshot restore, with memory of its own. Render it with "helm template", see docs/reference/kubernetes.md.
 recovery:
   args: [] # [undo, "jobs:", --to, before-flush, --dry-run]
   resources: {} # those of a node
@@ -112,7 +132,8 @@ clusterDomain: cluster.local
 
 zones:
   # Replicas of a group are in different zones. The zone of a node is this label of its pod. Kubernetes
-  # copies it from the machine since version 1.35. Without the label there are no zones.
+  # copies it from the machine since version 1.35. Without the label there are no zones, and replicas only avoid
+  # sharing a machine. RINGRAFT_ZONE in environment replaces the label.
   label: topology.kubernetes.io/zone
 
 # More flags of "ringraft server", and other variables:
@@ -120,6 +141,12 @@ zones:
 #   AWS_SECRET_ACCESS_KEY: {valueFrom: {secretKeyRef: {name: s3, key: secret}}}
 environment: {}
 envFrom: []
+
+# The Service for clients.
+service:
+  type: "" # ClusterIP
+  annotations: {}
+  loadBalancerSourceRanges: []
 
 # Only the nodes may then reach each other's peer port. Both lists are the "from" of a NetworkPolicy.
 networkPolicy:
@@ -133,10 +160,19 @@ serviceMonitor:
   # More fields of the endpoint, for example basicAuth in a cluster that has users.
   endpoint: {}
 
+# The alerts of deploy/prometheus/alerts.yaml. They cover all releases that one Prometheus scrapes, so enable them once.
+prometheusRule:
+  enabled: false # needs the Prometheus operator
+  labels: {}
+
 # Of the nodes and the recovery Job, for a role that may use the archive's bucket.
 serviceAccountName: ""
 podLabels: {}
 
+# Each entry gets maxSkew: 1, nodeTaintsPolicy: Honor and the pods' labelSelector, unless it has its own. By default:
+#   - {topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule}
+#   - {topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}
+topologySpreadConstraints: null
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}

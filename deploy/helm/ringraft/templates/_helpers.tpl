@@ -26,14 +26,28 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ if (.Values.certs.certManager).enabled }}true{{ end }}
 {{- end }}
 
+{{- /* "true" if the chart makes a CA, with which each pod issues its certificate, or nothing. */}}
+{{- define "generatesCerts" -}}
+{{ if eq (toString .Values.certs.generate) "true" }}true{{ end }}
+{{- end }}
+
+{{- /* The name of a Secret with ca.crt. */}}
+{{- define "caSecret" -}}
+{{- if include "generatesCerts" . }}{{ include "name" . }}-ca-cert
+{{- else if include "certManager" . }}{{ include "name" . }}-0-tls
+{{- else }}{{ include "certs" . }}{{ end }}
+{{- end }}
+
 {{- /* The valueFrom of the default user's password, as YAML, or nothing. */}}
 {{- define "passwordSource" -}}
-{{- with (.Values.password).secret -}}
+{{- $secret := (.Values.password).secret }}
+{{- if (.Values.password).generate }}{{ $secret = $secret | default (printf "%s-password" (include "name" .)) }}{{ end }}
+{{- with $secret -}}
 secretKeyRef: {name: {{ . | quote }}, key: {{ $.Values.password.key | default "password" | quote }}}
 {{- end }}
 {{- end }}
 
-{{- /* The labels by which the NetworkPolicy knows the job that adds users. */}}
+{{- /* The labels by which the NetworkPolicy knows the Jobs of hooks. */}}
 {{- define "usersSelector" -}}
 app.kubernetes.io/name: {{ .Chart.Name }}-users
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -55,10 +69,29 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- toYaml $labels }}
 {{- end }}
 
-{{- define "security" -}}
-allowPrivilegeEscalation: false
-readOnlyRootFilesystem: true
-capabilities: {drop: [ALL]}
+{{- /* The fields that all containers share. */}}
+{{- define "container" -}}
+image: {{ include "image" . | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{- /* The topologySpreadConstraints of the pods. Without nodeTaintsPolicy, a tainted machine would count as an empty one. */}}
+{{- define "spread" -}}
+{{- $constraints := list
+  (dict "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "DoNotSchedule")
+  (dict "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway") }}
+{{- if kindIs "slice" .Values.topologySpreadConstraints }}{{ $constraints = deepCopy .Values.topologySpreadConstraints }}{{ end }}
+{{- $defaults := dict "maxSkew" 1 "nodeTaintsPolicy" "Honor" "labelSelector" (dict "matchLabels" (include "selector" . | fromYaml)) }}
+{{- range $constraint := $constraints }}
+{{- range $field, $value := $defaults }}
+{{- if not (hasKey $constraint $field) }}{{ $_ := set $constraint $field $value }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toYaml $constraints }}
 {{- end }}
 
 {{- /* The domain of the nodes: each is at POD.DOMAIN. */}}
@@ -71,13 +104,18 @@ capabilities: {drop: [ALL]}
 {{ .Values.clusterDomain | default "cluster.local" }}
 {{- end }}
 
+{{- /* A map of values as JSON. Anything else gives {}, because older charts ignored the name. */}}
+{{- define "section" -}}
+{{ if kindIs "map" . }}{{ toJson . }}{{ else }}{}{{ end }}
+{{- end }}
+
 {{- /* A value as text. Helm reads numbers as floats, and would print 20261226 as 2.0261226e+07. */}}
 {{- define "text" -}}
 {{ if and (kindIs "float64" .) (eq (floor .) .) }}{{ int64 . }}{{ else if not (kindIs "invalid" .) }}{{ . }}{{ end }}
 {{- end }}
 
 {{- define "image" -}}
-{{ .Values.image.repository }}:{{ include "text" .Values.image.tag }}
+{{ .Values.image.repository }}:{{ include "text" .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
 {{- /* The MiB of a Kubernetes quantity, such as 2Gi or 1500M. */}}
@@ -123,7 +161,7 @@ capabilities: {drop: [ALL]}
 {{- if .Release.IsInstall }}
 {{- with include "memory" . | fromYaml }}{{ $size = printf "%sGi" .diskGiB }}{{ end }}
 {{- end }}
-{{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "name" .)) }}
+{{- range dig "spec" "volumeClaimTemplates" list (include "existingNodes" . | fromJson) }}
 {{- $size = .spec.resources.requests.storage }}
 {{- end }}
 {{- include "text" (.Values.storage.size | default $size) }}
@@ -163,7 +201,7 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{- $enabled := $values.enabled }}
 {{- if kindIs "invalid" $enabled }}
 {{- $enabled = .Release.IsInstall }}
-{{- range dig "spec" "ports" list (lookup "v1" "Service" .Release.Namespace (include "name" .)) }}
+{{- range dig "spec" "ports" list (include "existingService" . | fromJson) }}
 {{- if eq .name "sentinel" }}{{ $enabled = true }}{{ end }}
 {{- end }}
 {{- end }}
@@ -189,7 +227,11 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{- define "unknownValues" -}}
 {{- $fields := dict
   "image" "repository tag pullPolicy pullSecrets"
-  "certs" "secret certManager"
+  "certs" "secret certManager generate hosts"
+  "scaleDown" "enabled timeoutSeconds deleteVolumes"
+  "jobs" "resources environment"
+  "service" "type annotations loadBalancerSourceRanges"
+  "prometheusRule" "enabled labels"
   "sentinel" "enabled name"
   "redisCluster" "enabled ports"
   "storage" "size className"
@@ -198,7 +240,7 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{- $others := list "global" "enabled" "nodes" "initialNodes" "replicas" "groups" "slots" "insecure" "password" "redisTLS" "users" "adminSecret"
   "archive" "resources" "maxBytes" "terminationGracePeriodSeconds" "clusterDomain" "environment" "envFrom" "networkPolicy"
   "nodeSelector" "tolerations" "podAnnotations" "affinity" "priorityClassName" "extraVolumes" "extraVolumeMounts"
-  "recovery" "serviceAccountName" "podLabels" "witness" "memoryCopies" }}
+  "recovery" "serviceAccountName" "podLabels" "witness" "memoryCopies" "pruneUsers" "topologySpreadConstraints" }}
 {{- $unknown := list }}
 {{- range $name, $value := .Values }}
 {{- if not (or (hasKey $fields $name) (has $name $others)) }}
@@ -210,7 +252,9 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{- end }}
 {{- end }}
 {{- range $i, $user := .Values.users | default list }}
-{{- range omit $user "name" "may" "reads" "writes" | keys }}{{ $unknown = append $unknown (printf "users[%d].%s" $i .) }}{{ end }}
+{{- $rest := omit $user "name" "may" "reads" "writes" "off" "false" "maxConnections" "maxMemory" "maxRate" "maxScriptMs" }}
+{{- if (include "section" $user.password | fromJson).secret }}{{ $rest = omit $rest "password" }}{{ end }}
+{{- range keys $rest }}{{ $unknown = append $unknown (printf "users[%d].%s" $i .) }}{{ end }}
 {{- end }}
 {{- sortAlpha $unknown | join ", " }}
 {{- end }}

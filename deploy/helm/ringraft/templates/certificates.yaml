@@ -56,6 +56,9 @@ spec:
     - {{ $service }}.{{ include "clusterDomain" $ }}
     - {{ $pod }}.{{ include "domain" $ }}
     - localhost
+    {{- range $.Values.certs.hosts }}
+    - {{ . | quote }}
+    {{- end }}
   ipAddresses: [127.0.0.1, "::1"]
   usages: [digital signature, server auth, client auth]
   duration: 8760h

@@ -1,9 +1,7 @@
 {{- if .Values.serviceMonitor.enabled }}
 {{- $endpoint := dict "port" "admin" "path" "/metrics" }}
 {{- if not .Values.insecure }}
-{{- $secret := include "certs" . }}
-{{- if include "certManager" . }}{{ $secret = printf "%s-0-tls" (include "name" .) }}{{ end }}
-{{- $ca := dict "secret" (dict "name" $secret "key" "ca.crt") }}
+{{- $ca := dict "secret" (dict "name" (include "caSecret" .) "key" "ca.crt") }}
 {{- $_ := set $endpoint "scheme" "https" }}
 {{- $_ := set $endpoint "tlsConfig" (dict "ca" $ca "serverName" (include "name" .)) }}
 {{- end }}

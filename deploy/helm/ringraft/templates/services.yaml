@@ -1,12 +1,28 @@
 {{- $name := include "name" . }}
+{{- $values := include "section" .Values.service | fromJson }}
 # Clients connect here, to any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
   labels: {{- include "labels" . | nindent 4 }}
+  {{- with $values.annotations }}
+  annotations:
+    {{- range $key, $value := . }}
+    {{ $key | quote }}: {{ include "text" $value | quote }}
+    {{- end }}
+  {{- end }}
 spec:
+  {{- with $values.type }}
+  type: {{ . }}
+  {{- end }}
+  {{- with $values.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector: {{- include "selector" . | nindent 4 }}
+    {{- if include "serviceExcludesWitness" . }}
+    ringraft/role: data
+    {{- end }}
   ports:
     - {name: native, port: 7401, targetPort: native}
     - {name: redis, port: 6379, targetPort: redis}

@@ -3,6 +3,10 @@
 {{- $service := printf "%s.%s.svc" $name .Release.Namespace }}
 {{- $pod := printf "$(RINGRAFT_ID).%s" $domain }}
 {{- $dns := include "clusterDomain" . }}
+{{- $hosts := list $name (printf "%s.%s" $name .Release.Namespace) $service (printf "%s.%s" $service $dns) (printf "%s.%s" $pod $dns) }}
+{{- range .Values.certs.hosts }}{{ $hosts = append $hosts . }}{{ end }}
+{{- $generated := include "generatesCerts" . }}
+{{- $admin := include "certifiedAdmin" . }}
 {{- $scheme := ternary "HTTP" "HTTPS" .Values.insecure }}
 {{- $initial := int .Values.initialNodes }}
 {{- if and .Release.IsInstall (lt (int .Values.nodes) $initial) }}
@@ -20,7 +24,7 @@
 {{- $plainRedis := eq (toString $redisTLS.enabled) "false" }}
 {{- $mayHavePassword := or (include "passwordSource" .) (.Values.environment).RINGRAFT_REQUIREPASS (.Values.environment).RINGRAFT_REQUIREPASS_FILE .Values.envFrom }}
 {{- if and (or $plainRedis $redisTLS.secret) (not .Values.insecure) (not $mayHavePassword) }}
-{{- fail "redisTLS opens the Redis port to clients without the cluster's certificates; set password.secret" }}
+{{- fail "redisTLS opens the Redis port to clients without the cluster's certificates; set password.secret or password.generate" }}
 {{- end }}
 {{- if and $plainRedis (or $redisTLS.secret $redisTLS.minVersion) }}
 {{- fail "redisTLS.enabled is false; remove its secret and minVersion" }}
@@ -67,11 +71,13 @@ metadata:
   labels: {{- include "labels" . | nindent 4 }}
 spec:
   serviceName: {{ $name }}-nodes
-  replicas: {{ if $witness }}1{{ else }}{{ .Values.nodes }}{{ end }}
+  replicas: {{ if $witness }}{{ ternary 0 1 (eq (include "text" .Values.nodes) "0") }}{{ else }}{{ .Values.nodes }}{{ end }}
   selector:
     matchLabels: {{- include "selector" . | nindent 6 }}
       {{- if $witness }}
       app.kubernetes.io/component: witness
+      {{- else if include "nodesExcludeWitness" . }}
+    matchExpressions: [{key: app.kubernetes.io/component, operator: NotIn, values: [witness]}]
       {{- end }}
   # A cluster forms only when all of its first nodes run.
   podManagementPolicy: Parallel
@@ -81,7 +87,7 @@ spec:
   minReadySeconds: 5
   template:
     metadata:
-      {{- $labels := include "labels" . }}
+      {{- $labels := printf "%s\nringraft/role: %s" (include "labels" .) (ternary "witness" "data" $witness) }}
       {{- if $witness }}{{ $labels = printf "%s\napp.kubernetes.io/component: witness" $labels }}{{ end }}
       labels: {{- include "podLabels" (list . $labels) | nindent 8 }}
       {{- with .Values.podAnnotations }}
@@ -117,25 +123,38 @@ spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . | quote }}
       {{- end }}
-      topologySpreadConstraints:
-        {{- range $key, $when := dict "kubernetes.io/hostname" "DoNotSchedule" "topology.kubernetes.io/zone" "ScheduleAnyway" }}
-        - topologyKey: {{ $key }}
-          maxSkew: 1
-          whenUnsatisfiable: {{ $when }}
-          labelSelector:
-            matchLabels: {{- include "selector" $ | nindent 14 }}
-        {{- end }}
-      containers:
-        - name: ringraft
-          image: {{ include "image" . | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [server]
+      topologySpreadConstraints: {{- include "spread" . | nindent 8 }}
+      {{- if $generated }}
+      # Only this container sees the CA's key. Kubernetes may run it again in the same pod.
+      initContainers:
+        - name: certificate
+          {{- include "container" . | nindent 10 }}
+          command:
+            - sh
+            - -ec
+            - |
+              rm -rf /certs/*
+              ringraft cert node $(RINGRAFT_ID) {{ $pod }}{{ range $hosts }} {{ squote . }}{{ end }} --dir /ca-key --days 3650 --out /certs/$(RINGRAFT_ID)
+              {{- with $admin }}
+              ringraft cert user {{ include "shellWord" . }} --dir /ca-key --days 3650 --out /certs/admin
+              {{- end }}
           env:
             - name: RINGRAFT_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: RINGRAFT_ZONE
-              valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ .Values.zones.label }}']"}}
+          resources: {{- $resources | nindent 12 }}
+          volumeMounts:
+            - {name: ca-key, mountPath: /ca-key, readOnly: true}
+            - {name: node-certs, mountPath: /certs}
+      {{- end }}
+      containers:
+        - name: ringraft
+          {{- include "container" . | nindent 10 }}
+          env:
+            - name: RINGRAFT_ID
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
             {{- $env := dict
+              "RINGRAFT_ZONE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" (printf "metadata.labels['%s']" (include "text" .Values.zones.label)))))
+              "RINGRAFT_MACHINE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "spec.nodeName")))
               "RINGRAFT_DATA" "/data/node"
               "RINGRAFT_NATIVE" "0.0.0.0:7401"
               "RINGRAFT_PEER" "0.0.0.0:7411"
@@ -144,7 +163,7 @@ spec:
               "RINGRAFT_ADMIN" "0.0.0.0:7441"
               "RINGRAFT_ADVERTISE_NATIVE" (printf "%s:7401" $pod)
               "RINGRAFT_ADVERTISE_PEER" (printf "%s:7411" $pod)
-              "RINGRAFT_HTTP_HOSTS" (join "," (list $name (printf "%s.%s" $name .Release.Namespace) $service (printf "%s.%s" $service $dns) (printf "%s.%s" $pod $dns)))
+              "RINGRAFT_HTTP_HOSTS" (join "," $hosts)
               "RINGRAFT_STOP_DELAY" "5s"
               "RINGRAFT_IDLE_IF_REMOVED" "true"
               "RINGRAFT_JOIN" (join "," $join)
@@ -180,6 +199,8 @@ spec:
             {{- with include "passwordSource" . }}
             {{- $_ := set $env "RINGRAFT_REQUIREPASS" (dict "valueFrom" (fromYaml .)) }}
             {{- end }}
+            {{- /* The node ignores the login. It is for "kubectl exec". */}}
+            {{- $env = merge $env (include "login" . | fromJson) }}
             {{- if $plainRedis }}{{ $_ := set $env "RINGRAFT_RESP_TLS" "off" }}{{ end }}
             {{- with $redisTLS.minVersion }}{{ $_ := set $env "RINGRAFT_RESP_MIN_TLS" . }}{{ end }}
             {{- if $redisTLS.secret }}
@@ -194,17 +215,23 @@ spec:
             {{- $_ := set $env "RINGRAFT_WITNESS" "true" }}
             {{- range $key, $value := $own.environment }}{{ $_ := set $env $key $value }}{{ end }}
             {{- end }}
-            {{- range $key, $value := $env }}
-            {{- if kindIs "map" $value }}
-            - {name: {{ $key }}, valueFrom: {{ toJson $value.valueFrom }}}
-            {{- else }}
-            - {name: {{ $key }}, value: {{ include "text" $value | quote }}}
+            {{- $args := list "server" }}
+            {{- if and $admin (eq (toString $env.RINGRAFT_CERTS) "/certs/$(RINGRAFT_ID)") }}
+            {{- /* The node gets its certificate by a flag, which leaves the variable to "kubectl exec". */}}
+            {{- $args = list "server" "--certs" $env.RINGRAFT_CERTS }}
+            {{- $_ := set $env "RINGRAFT_CERTS" "/certs/admin" }}
             {{- end }}
-            {{- end }}
+            {{- /* These come first, so that other variables can refer to them. */}}
+            {{- $location := pick $env "RINGRAFT_MACHINE" }}
+            {{- if kindIs "map" $env.RINGRAFT_ZONE }}{{ $location = pick $env "RINGRAFT_MACHINE" "RINGRAFT_ZONE" }}{{ end }}
+            {{- range keys $location }}{{ $_ := unset $env . }}{{ end }}
+            {{- include "env" $location | trim | nindent 12 }}
+            {{- include "env" $env | trim | nindent 12 }}
+          args: {{ toJson $args }}
           {{- with $envFrom }}
           envFrom: {{ toJson . }}
           {{- end }}
-          {{- /* The Service sends clients only to pods that name its ports. So the witness gets only those of Sentinel. */}}
+          {{- /* A Service that still selects the witness sends it clients only for the ports that it names. */}}
           ports:
             {{- if not $witness }}
             - {name: native, containerPort: 7401}
@@ -241,7 +268,6 @@ spec:
             preStop:
               httpGet: {path: "/readyz?stop=wait", port: admin, scheme: {{ $scheme }}}
           resources: {{- $resources | nindent 12 }}
-          securityContext: {{- include "security" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
@@ -259,7 +285,10 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
-        {{- if not .Values.insecure }}
+        {{- if $generated }}
+        - {name: node-certs, emptyDir: {medium: Memory}}
+        - {name: ca-key, secret: {secretName: {{ $name }}-ca-key, defaultMode: 0440}}
+        {{- else if not .Values.insecure }}
         {{- $ordinals := until (ternary 1 (include "certOrdinals" . | int) $witness) }}
         - name: node-certs
           projected:
@@ -289,6 +318,15 @@ spec:
                     {{- range $ordinals }}
                     - {key: {{ $set }}-{{ . }}.crt, path: {{ $set }}-{{ . }}/tls.crt}
                     - {key: {{ $set }}-{{ . }}.key, path: {{ $set }}-{{ . }}/tls.key}
+                    {{- end }}
+              {{- end }}
+              {{- if $admin }}
+              - secret:
+                  name: {{ include "adminSecret" . }}
+                  optional: true # the node runs without it
+                  items:
+                    {{- range list "ca.crt" "tls.crt" "tls.key" }}
+                    - {key: {{ . }}, path: admin/{{ . }}}
                     {{- end }}
               {{- end }}
         {{- end }}

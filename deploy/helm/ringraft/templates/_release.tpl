@@ -1,0 +1,35 @@
+{{- /* Choices that depend on the objects that the release already has. */}}
+
+{{- /* "true" if Helm can see Kubernetes. Even an empty list then has fields. */}}
+{{- define "connected" -}}
+{{ if include "existing" (list . "v1" "Service" "") | fromJson }}true{{ end }}
+{{- end }}
+
+{{- define "existingNodes" -}}
+{{ include "existing" (list . "apps/v1" "StatefulSet" (include "name" .)) }}
+{{- end }}
+
+{{- define "existingService" -}}
+{{ include "existing" (list . "v1" "Service" (include "name" .)) }}
+{{- end }}
+
+{{- /* "true" if the selector of the nodes' StatefulSet leaves out the witness. A selector cannot change, so one of chart 1.3 stays. */}}
+{{- define "nodesExcludeWitness" -}}
+{{- with include "existingNodes" . | fromJson }}
+{{- if (.spec.selector).matchExpressions }}true{{ end }}
+{{- else }}
+{{- include "connected" . }}
+{{- end }}
+{{- end }}
+
+{{- /* "true" if the clients' Service selects by role. Pods of chart 1.3 lack that label, so it waits until all are replaced. */}}
+{{- define "serviceExcludesWitness" -}}
+{{- if include "witness" . }}
+{{- $nodes := include "existingNodes" . | fromJson }}
+{{- $new := and .Release.IsInstall (not $nodes) (include "connected" .) }}
+{{- $labelled := dig "spec" "template" "metadata" "labels" "ringraft/role" "" $nodes }}
+{{- $replaced := eq (int ($nodes.status).updatedReplicas) (int ($nodes.spec).replicas) }}
+{{- $already := dig "spec" "selector" "ringraft/role" "" (include "existingService" . | fromJson) }}
+{{- if or $new $already (and $labelled $replaced) }}true{{ end }}
+{{- end }}
+{{- end }}
