@@ -34,6 +34,8 @@ type Cluster struct {
 	proxies []*proxy      // of n1, n2 and so on
 	slots   placement.Map // to find the owner of a key
 
+	endpointOf map[string]string // the address of each node's proxy, by the node's own
+
 	ahead atomic.Int64 // ms; see Advance
 
 	mu        sync.Mutex
@@ -44,12 +46,15 @@ type Cluster struct {
 // Start starts a cluster, which ends with the test.
 func Start(t testing.TB, cfg server.LocalConfig) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, served: map[op.Code]int{}}
+	c := &Cluster{t: t, served: map[op.Code]int{}, endpointOf: map[string]string{}}
 	cfg.Clock = func() int64 { return time.Now().UnixMilli() + c.ahead.Load() }
 	cfg.Slots = cmp.Or(cfg.Slots, testhash.Hash().String())
 	c.Local = server.NewLocal(t, cfg)
 	for _, address := range c.Local.Endpoints() {
 		c.proxies = append(c.proxies, c.startProxy(address))
+	}
+	for i, address := range c.Local.Endpoints() {
+		c.endpointOf[address] = c.Endpoints()[i]
 	}
 	c.slots = c.Map()
 	for i, p := range c.proxies {
@@ -222,8 +227,8 @@ func (p *proxy) forward(ctx context.Context, req op.Request) op.Result {
 	p.cluster.mu.Unlock()
 	var m placement.Map
 	if req.Op.Code() == op.CodeMap && op.DecodeDetail(res.Detail, &m) == nil && m.Epoch > 0 {
-		for i, endpoint := range p.cluster.Endpoints() {
-			m.Nodes[i].Native = endpoint
+		for i, n := range m.Nodes {
+			m.Nodes[i].Native = p.cluster.endpointOf[n.Native]
 		}
 		res.Detail = op.EncodeDetail(m)
 	}
