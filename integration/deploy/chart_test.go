@@ -294,7 +294,7 @@ func (p *pods) loseVolumes() {
 
 // recoveryArgs returns the arguments of the pod that the manual runs on the volume of a node.
 func (p *pods) recoveryArgs(n *livecluster.Node) []string {
-	page, err := os.ReadFile("../../docs/reference/install.md")
+	page, err := os.ReadFile("../../docs/reference/kubernetes.md")
 	_, text, _ := strings.Cut(string(page), "```yaml\n# recover.yaml")
 	text, _, _ = strings.Cut(text, "```")
 	var pod struct{ Spec podSpec }

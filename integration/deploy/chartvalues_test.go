@@ -259,7 +259,7 @@ func checkWitnessPod(t *testing.T) {
 	}
 }
 
-// checkRecoveryJob renders the Job as docs/reference/install.md says.
+// checkRecoveryJob renders the Job as docs/reference/kubernetes.md says.
 func checkRecoveryJob(t *testing.T) {
 	t.Parallel()
 	const values = `{password: {secret: p}, serviceAccountName: backups, podLabels: {team: shop}, archive: {location: "s3://bucket", secret: keys, identitySecret: private},
