@@ -41,7 +41,25 @@ func buildCommit(hash string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if err := makeAssemblyFolders(files); err != nil {
+		return "", err
+	}
 	return build(files)
+}
+
+// makeAssemblyFolders creates the folders of packages that have moved since. Go runs the assembler in a package's folder, even if only
+// the overlay has it. The folders stay for other test processes, and git ignores them, because they are empty.
+func makeAssemblyFolders(files map[string]string) error {
+	dir, err := root()
+	if err != nil {
+		return err
+	}
+	for name := range files {
+		if filepath.Ext(name) == ".s" {
+			err = errors.Join(err, os.MkdirAll(filepath.Join(dir, filepath.Dir(name)), 0o755))
+		}
+	}
+	return err
 }
 
 // cachedProgram keeps the program of a commit in the user's cache directory. Go's own cache does not serve a clone in another folder.
