@@ -303,7 +303,7 @@ check-chart:
 	helm lint --strict deploy/helm/ringraft
 	@mkdir -p dist
 	helm template ringraft deploy/helm/ringraft --values integration/deploy/testdata/chart.yaml >dist/chart.yaml
-	go test -count=1 ./integration/deploy -run '^TestChart(Values|WithAWitness)?$$' -chart "$(CURDIR)/dist/chart.yaml"
+	go test -count=1 ./integration/deploy -run '^TestChart(Values|Changes|WithAWitness)?$$' -chart "$(CURDIR)/dist/chart.yaml"
 
 clean:
 	rm -rf bin bench-out soak-out dist

@@ -40,9 +40,8 @@ type manifest struct {
 }
 
 type podSpec struct {
-	InitContainers []container `yaml:"initContainers"`
-	Containers     []container
-	Volumes        []struct {
+	Containers []container
+	Volumes    []struct {
 		Projected struct {
 			Sources []struct {
 				Secret struct{ Items []struct{ Key, Path string } }
@@ -66,7 +65,7 @@ type variable struct {
 func (v variable) content() string { return v.Value + v.ValueFrom.Secret.Name + v.ValueFrom.Secret.Key }
 
 type container struct {
-	Args           []string
+	Command, Args  []string
 	Env            []variable
 	ReadinessProbe httpHandler `yaml:"readinessProbe"`
 	LivenessProbe  httpHandler `yaml:"livenessProbe"`
@@ -107,18 +106,8 @@ func TestChart(t *testing.T) {
 	if err := p.authority.Issue(admin, certs.Name{User: "ops"}, nil, time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	users := chart["Job"]
 	for range 2 { // it can be repeated
-		for _, c := range append(users.InitContainers, users.Containers...) {
-			args := strings.NewReplacer("ringraft:7401", p.Nodes[0].Native, "/certs", admin).Replace(strings.Join(c.Args, "\n"))
-			job := exec.Command(livecluster.Program(t), strings.Split(args, "\n")...)
-			for _, e := range c.Env {
-				job.Env = append(job.Env, e.Name+"="+e.content())
-			}
-			if out, err := job.CombinedOutput(); err != nil {
-				t.Fatalf("%q: %v\n%s", args, err, out)
-			}
-		}
+		p.runJob(chart["ringraft-users"], admin)
 	}
 	var err error
 	if p.TLS, err = client.LoadCerts(admin, nil); err != nil {
@@ -150,12 +139,7 @@ func TestChart(t *testing.T) {
 		}
 		return err
 	})
-	for _, verb := range []string{"drain", "remove"} {
-		command := exec.Command(livecluster.Program(t), "cluster", verb, joined.ID, "--endpoints", p.Nodes[0].Native, "--certs", admin, "--timeout", "1m")
-		if out, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", verb, err, out)
-		}
-	}
+	p.runJob(chart["ringraft-scale-down"], admin)
 	p.awaitIdle(joined, 1)
 	joined.Stop()
 	joined.Start()
@@ -220,6 +204,25 @@ func TestChartWithAWitness(t *testing.T) {
 		})
 	}
 	updates.Wait()
+}
+
+// runJob runs the command of a Job with its variables, and with the certificates in a directory.
+func (p *pods) runJob(spec podSpec, certs string) {
+	p.T.Helper()
+	bin := p.T.TempDir()
+	if err := os.Symlink(livecluster.Program(p.T), filepath.Join(bin, "ringraft")); err != nil {
+		p.T.Fatal(err)
+	}
+	c := spec.Containers[0]
+	job := exec.Command("env", c.Command...)
+	for _, e := range c.Env {
+		job.Env = append(job.Env, e.Name+"="+e.content())
+	}
+	job.Env = append(job.Env, "PATH="+bin+":"+os.Getenv("PATH"), "RINGRAFT_ENDPOINTS="+p.Nodes[0].Native, "RINGRAFT_CERTS="+certs)
+	out, err := job.CombinedOutput()
+	if err != nil {
+		p.T.Fatalf("%q: %v\n%s", c.Command, err, out)
+	}
 }
 
 func (p *pods) checkPlainRedisNeedsThePassword() {
@@ -389,6 +392,9 @@ func readChart(t *testing.T, path string) map[string]podSpec {
 		}
 		if strings.HasSuffix(m.Metadata.Name, "-witness") {
 			m.Kind = "Witness"
+		}
+		if m.Kind == "Job" {
+			m.Kind = m.Metadata.Name
 		}
 		found[m.Kind] = m.Spec.Template.Spec
 	}

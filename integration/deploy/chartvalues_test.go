@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/server"
 )
 
 const chartDir = "../../deploy/helm/ringraft"
@@ -40,7 +41,8 @@ func checkValuesOfChartWithoutSchema(t *testing.T) {
 	const texts = "image.repository image.tag image.pullPolicy nodes initialNodes replicas groups certs.secret adminSecret " +
 		"sentinel.enabled sentinel.name storage.size storage.className resources.requests.cpu resources.requests.memory " +
 		"resources.limits.memory maxBytes terminationGracePeriodSeconds clusterDomain zones.label environment.A " +
-		"serviceMonitor.enabled serviceMonitor.labels.a nodeSelector.a podAnnotations.a podLabels serviceAccountName fullnameOverride enabled"
+		"serviceMonitor.enabled serviceMonitor.labels.a nodeSelector.a podAnnotations.a podLabels serviceAccountName fullnameOverride enabled " +
+		"service jobs scaleDown prometheusRule pruneUsers topologySpreadConstraints"
 	const objects = "image certs sentinel storage resources resources.limits zones serviceMonitor global persistence"
 	const optional = "image.pullSecrets users sentinel resources serviceMonitor.labels nodeSelector tolerations podAnnotations"
 	each := func(names, suffix string) string { return strings.ReplaceAll(names, " ", suffix+",") + suffix }
@@ -84,8 +86,9 @@ func checkChartValues(t *testing.T) {
 			memory + `"3072MiB"`, clients + `"512MiB"`, "ringraft.default.svc.cluster.local,",
 			// Kubernetes refuses an upgrade that changes one of these.
 			"podManagementPolicy: Parallel", "serviceName: ringraft-nodes", "- metadata: {name: data}",
+			`image: "ringraft:` + strings.TrimPrefix(server.Version(), "v") + `"`,
 			"storage: 15Gi", "{name: tmp, mountPath: /tmp}", "{name: tmp, emptyDir: {}}",
-		}, []string{"subPath", "WARNING", "RINGRAFT_ARCHIVE", "envFrom", "NetworkPolicy", "cert-manager", "memory: 2Gi", "7000", "RINGRAFT_SLOTS"}},
+		}, []string{"subPath", "WARNING", "RINGRAFT_ARCHIVE", "envFrom", "NetworkPolicy", "cert-manager", "memory: 2Gi", "7000", "RINGRAFT_SLOTS", "matchExpressions", "kind: Job"}},
 		"the cluster port": {
 			"{redisCluster: {enabled: true}, networkPolicy: {enabled: true}}",
 			[]string{`RESP_CLUSTER, value: "0.0.0.0:7000"`, "containerPort: 7000", "targetPort: redis-cluster", "{port: 7000}"}, []string{"RINGRAFT_SLOTS", "WARNING", "7001"},
@@ -171,7 +174,7 @@ func checkChartValues(t *testing.T) {
 		},
 		"the job for users runs where the nodes do": {
 			"{users: [{name: ops, may: admin}], nodeSelector: {pool: cache}, tolerations: [{key: cache}]}",
-			[]string{"pool: cache\n      tolerations:\n        - key: cache\n      containers:\n        - args:"}, nil,
+			[]string{"pool: cache\n      tolerations:\n        - key: cache\n      containers:\n        - command:"}, nil,
 		},
 		"a number in quotes": {`nodes: "5"`, []string{"replicas: 5", "seq 0 4"}, []string{"WARNING"}},
 		// Another name would leave the volumes of an existing release behind.
@@ -184,7 +187,7 @@ func checkChartValues(t *testing.T) {
 		"a policy":        {"environment: {RINGRAFT_MAXMEMORY_POLICY: noeviction}", nil, []string{"Choose what"}},
 		"no Sentinel":     {"sentinel: {enabled: false}", nil, []string{"26379"}},
 		"own --memory":    {"environment: {RINGRAFT_MEMORY: 1GiB}", []string{memory + `"1GiB"`}, nil},
-		"digits":          {"{image: {tag: 20261226}, users: [{name: 7, may: admin}]}", []string{`"ringraft:20261226"`, "image: ringraft:20261226", `- "7"`}, nil},
+		"digits":          {"{image: {tag: 20261226}, users: [{name: 7, may: admin}]}", []string{`"ringraft:20261226"`, "name: ringraft\n          image: \"ringraft:20261226\"", `\"name\":\"7\"`}, nil},
 		"metrics":         {"serviceMonitor: {enabled: true}", []string{"jobLabel: app.kubernetes.io/name"}, nil},
 		"no certificates": {"insecure: true", []string{`"/readyz?stop=wait", port: admin, scheme: HTTP}`}, []string{"/certs"}},
 	} {

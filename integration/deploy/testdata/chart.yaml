@@ -2,6 +2,7 @@
 users:
   - {name: ops, may: admin}
   - {name: shop, writes: "shop:", may: scan}
+scaleDown: {enabled: true}
 serviceMonitor: {enabled: true}
 password: {secret: redis}
 redisTLS: {enabled: false}
