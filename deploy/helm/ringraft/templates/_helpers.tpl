@@ -69,6 +69,11 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- toYaml $labels }}
 {{- end }}
 
+{{- /* The annotations of a pod, from those in the values. Without a default, kubectl remarks on the init container at each call. */}}
+{{- define "podAnnotations" -}}
+{{- merge (include "section" . | fromJson) (dict "kubectl.kubernetes.io/default-container" "ringraft") | toYaml }}
+{{- end }}
+
 {{- /* The fields that all containers share. */}}
 {{- define "container" -}}
 image: {{ include "image" . | quote }}
@@ -115,7 +120,7 @@ securityContext:
 {{- end }}
 
 {{- define "image" -}}
-{{ .Values.image.repository }}:{{ include "text" .Values.image.tag | default .Chart.AppVersion }}
+{{ .Values.image.repository }}:{{ include "text" .Values.image.tag | default .Chart.Version }}
 {{- end }}
 
 {{- /* The MiB of a Kubernetes quantity, such as 2Gi or 1500M. */}}

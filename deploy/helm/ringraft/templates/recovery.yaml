@@ -27,9 +27,7 @@ spec:
   template:
     metadata:
       labels: {{- include "podLabels" (list $ (include "recoverySelector" $)) | nindent 8 }}
-      {{- with $.Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      annotations: {{- include "podAnnotations" $.Values.podAnnotations | nindent 8 }}
     spec:
       restartPolicy: Never
       {{- with $.Values.serviceAccountName }}

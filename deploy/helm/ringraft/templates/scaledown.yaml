@@ -37,6 +37,7 @@ spec:
     metadata:
       # The NetworkPolicy is still that of the last revision, and already admits these labels.
       labels: {{- include "podLabels" (list $ (include "usersSelector" $)) | nindent 8 }}
+      annotations: {{- include "podAnnotations" dict | nindent 8 }}
     spec:
       restartPolicy: Never
       {{- include "hookPod" (list $ .command (include "jobEnvironment" $ | fromJson)) | nindent 6 }}

@@ -90,9 +90,7 @@ spec:
       {{- $labels := printf "%s\nringraft/role: %s" (include "labels" .) (ternary "witness" "data" $witness) }}
       {{- if $witness }}{{ $labels = printf "%s\napp.kubernetes.io/component: witness" $labels }}{{ end }}
       labels: {{- include "podLabels" (list . $labels) | nindent 8 }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      annotations: {{- include "podAnnotations" .Values.podAnnotations | nindent 8 }}
     spec:
       {{- with .Values.serviceAccountName }}
       serviceAccountName: {{ include "text" . | quote }}

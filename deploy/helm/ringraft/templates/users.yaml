@@ -82,6 +82,7 @@ spec:
   template:
     metadata:
       labels: {{- include "podLabels" (list . (include "usersSelector" .)) | nindent 8 }}
+      annotations: {{- include "podAnnotations" dict | nindent 8 }}
     spec:
       restartPolicy: Never
       {{- include "hookPod" (list . (list "sh" "-ec" $script) $env) | nindent 6 }}
