@@ -35,7 +35,8 @@ func appliedUsers(fields string) string {
 
 func chartChanges() map[string]chartChange {
 	const (
-		five     = "StatefulSet/ringraft: {spec: {replicas: 5}, status: {readyReplicas: 5, updatedReplicas: 5}}"
+		five = "StatefulSet/ringraft: {metadata: {managedFields: [{manager: helm, operation: Apply}]}, spec: {replicas: 5}, status: {readyReplicas: 5, updatedReplicas: 5}}, " +
+			"PersistentVolumeClaim/data-ringraft-2: {spec: {}}, PersistentVolumeClaim/data-ringraft-3: {spec: {volumeName: v3}}, PersistentVolumeClaim/data-ringraft-4: {spec: {}}"
 		labelled = "StatefulSet/ringraft: {spec: {replicas: 2, template: {metadata: {labels: {ringraft/role: data}}}}, status: {updatedReplicas: %d}}"
 		witness  = "nodes: 2, initialNodes: 2, witness: {enabled: true}"
 		byRole   = "ringraft/role: data\n  ports:"
@@ -48,15 +49,16 @@ func chartChanges() map[string]chartChange {
 	return map[string]chartChange{
 		"fewer nodes": {
 			objects: five, values: "nodes: 3",
-			has: []string{drain, "data-ringraft-3", "data-ringraft-4", `"memory":"128Mi"`}, lack: []string{"data-ringraft-2", "data-ringraft-5"},
+			has: []string{drain, "data-ringraft-3", "data-ringraft-4", `spec: {"volumeName":"v3"}`, `"memory":"128Mi"`}, lack: []string{"data-ringraft-2", "data-ringraft-5"},
 		},
-		"more nodes":         {objects: five, values: "nodes: 12", has: []string{"pre-rollback", "shrink 12 "}, lack: []string{drain, claim}},
-		"a stop":             {objects: five, values: "nodes: 0, witness: {enabled: true}, users: [" + ops + "]", lack: []string{"kind: Job", claim, "replicas: 1"}},
-		"no drain":           {objects: five, values: "scaleDown: {enabled: false}", lack: []string{"shrink", claim}},
-		"volumes that stay":  {objects: five, values: "scaleDown: {deleteVolumes: false}", has: []string{drain}, lack: []string{claim}},
-		"new Secrets":        {install: true, values: generate, has: []string{"  ca.key: ", "  password: "}, lack: []string{"ringraft-certs"}},
-		"a second CA":        {objects: five, values: generate, refusal: "would not trust"},
-		"two sources of TLS": {values: "certs: {generate: true, secret: own}", refusal: "replaces"},
+		"no server-side apply": {objects: strings.Replace(five, "Apply", "Update", 1), values: "nodes: 3", has: []string{drain}, lack: []string{claim}},
+		"more nodes":           {objects: five, values: "nodes: 12", has: []string{"pre-rollback", "shrink 12 "}, lack: []string{drain, claim}},
+		"a stop":               {objects: five, values: "nodes: 0, witness: {enabled: true}, users: [" + ops + "]", lack: []string{"kind: Job", claim, "replicas: 1"}},
+		"no drain":             {objects: five, values: "scaleDown: {enabled: false}", lack: []string{"shrink", claim}},
+		"volumes that stay":    {objects: five, values: "scaleDown: {deleteVolumes: false}", has: []string{drain}, lack: []string{claim}},
+		"new Secrets":          {install: true, values: generate, has: []string{"  ca.key: ", "  password: "}, lack: []string{"ringraft-certs"}},
+		"a second CA":          {objects: five, values: generate, refusal: "would not trust"},
+		"two sources of TLS":   {values: "certs: {generate: true, secret: own}", refusal: "replaces"},
 		"Secrets that exist": {
 			objects: five + ", Secret/ringraft-ca-key: {data: {ca.crt: Q0E=, ca.key: a2V5}}, Secret/ringraft-password: {kind: Secret}", values: generate,
 			has: []string{"ca.crt: Q0E="}, lack: []string{"  ca.key: ", "  password: "},

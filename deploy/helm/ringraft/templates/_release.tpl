@@ -33,3 +33,16 @@
 {{- if or $new $already (and $labelled $replaced) }}true{{ end }}
 {{- end }}
 {{- end }}
+
+{{- /*
+"true" if hooks delete the claims of removed nodes. Such a claim exists until its pod has ended. Helm 3 waits for that. Helm 4 may
+not, and can then write the hook only by server-side apply, which it does not use for a release that Helm 3 has installed.
+*/}}
+{{- define "deletesVolumes" -}}
+{{- $values := include "section" .Values.scaleDown | fromJson }}
+{{- $able := hasPrefix "v3." .Capabilities.HelmVersion.Version }}
+{{- range ((include "existingNodes" . | fromJson).metadata).managedFields }}
+{{- if and (hasPrefix "helm" .manager) (eq .operation "Apply") }}{{ $able = true }}{{ end }}
+{{- end }}
+{{- if and $able (ne (toString $values.enabled) "false") (ne (toString $values.deleteVolumes) "false") }}true{{ end }}
+{{- end }}

@@ -42,23 +42,24 @@ spec:
       restartPolicy: Never
       {{- include "hookPod" (list $ .command (include "jobEnvironment" $ | fromJson)) | nindent 6 }}
 {{- end }}
-{{- if ne (toString $values.deleteVolumes) "false" }}
+{{- if include "deletesVolumes" . }}
 {{- range untilStep $nodes $pods 1 }}
+{{- $claim := printf "data-%s-%d" $name . }}
+{{- with include "existing" (list $ "v1" "PersistentVolumeClaim" $claim) | fromJson }}
 ---
 # The volume of a removed node would keep a later pod from joining. Helm deletes its claim to make room for this hook, and
 # then deletes the hook. A retention policy of the StatefulSet would also delete the volumes of nodes that were not drained.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: data-{{ $name }}-{{ . }}
+  name: {{ $claim }}
   annotations:
     helm.sh/hook: post-upgrade
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
-spec:
-  storageClassName: ringraft-never-provisioned
-  accessModes: [ReadWriteOnce]
-  resources: {requests: {storage: 1Gi}}
+# The old claim may still exist, so the hook must not differ from it.
+spec: {{ toJson .spec }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
