@@ -16,7 +16,7 @@ BUILD = -trimpath -pgo=$(PGO) $(VCS)
 SIMULATIONS = ./integration/sim/...
 PROCESSES = ./integration/process/... ./integration/redis ./integration/deploy
 
-.PHONY: run build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist programs image check-chart clean
+.PHONY: run build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist programs image release check-chart clean
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft. It builds without the profile, and so shares
 # Go's build cache with "go install" and with test.
@@ -76,7 +76,7 @@ check-release:
 	.ci/apidiff $(APIDIFF)
 	go test -vet=off ./cmd/ringraft -run '^TestSurfaceOfReleasesStays$$'
 
-# lint checks the shell, Java, JavaScript and Python files that release 1.0.0 does not have. It installs the tools that these need.
+# lint checks the shell, Java, JavaScript and Python files that release 1.0.0 does not have, and the workflow. It installs its tools.
 lint:
 	.ci/lint
 
@@ -297,6 +297,15 @@ programs:
 image:
 	@$(MAKE) --no-print-directory programs PLATFORMS="$(LINUX_ARCHS:%=linux/%)"
 	@deploy/docker/build.sh $(VERSION) $(LINUX_ARCHS)
+
+# release is dist and image, with the chart and SBOMs. It pushes the images and the chart to REGISTRY, where you must be logged in.
+# Tools would take a name without a dot or a port for an account at Docker Hub.
+release:
+	@echo '$(REGISTRY)' | grep -qxE '(localhost|[a-z0-9-]+[.:][a-z0-9.:-]+)(/[a-z0-9._-]+)*' || \
+		{ echo "REGISTRY must be HOST[:PORT][/PATH] in lower case, as in: make release REGISTRY=registry.example/team" >&2; exit 2; }
+	@$(MAKE) --no-print-directory dist
+	@deploy/docker/build.sh $(VERSION) $(LINUX_ARCHS)
+	@deploy/publish.sh $(REGISTRY) $(VERSION) $(LINUX_ARCHS)
 
 # check-chart checks the Helm chart, and starts nodes as it says. Needs helm.
 check-chart:

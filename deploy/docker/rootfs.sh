@@ -84,6 +84,10 @@ configure() {
 	ln -s /run/lock var/lock
 	ln -s mawk usr/bin/awk
 	ln -s which.debianutils usr/bin/which
+	local phase
+	for phase in account auth password session session-noninteractive; do # for su and runuser
+		echo "${phase%-*} required pam_unix.so" >etc/pam.d/common-$phase
+	done
 	# For relays to webhooks, NATS and Kafka over TLS.
 	awk 1 usr/share/ca-certificates/mozilla/*.crt >etc/ssl/certs/ca-certificates.crt
 	find usr/share/ca-certificates -name '*.crt' -printf '%P\n' | sort >etc/ca-certificates.conf

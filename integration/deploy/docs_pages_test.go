@@ -35,6 +35,8 @@ var notRun = []string{
 	"kubectl",     // needs Kubernetes
 	"helm",        // needs Kubernetes; see TestChart
 
+	"make release", // needs a registry; see TestReleaseCanBePulled
+
 	"ringraft outbox relay orders --to nats:",  // needs NATS; see TestNATSStoresARepeatedEventOnce
 	"ringraft outbox relay orders --to kafka:", // needs Kafka; see TestKafkaGetsTheEventsOfAKeyInTheirOrder
 }
