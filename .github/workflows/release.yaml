@@ -1,0 +1,49 @@
+# A version's tag publishes the images and the chart in the owner's registry at GitHub, and the other files as a release there.
+name: release
+on:
+  push:
+    tags: ["v[0-9]+.[0-9]+.[0-9]+"]
+permissions:
+  contents: write
+  packages: write
+jobs:
+  release:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5.0.0
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Check the version, and take its notes from the changelog
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          awk -v version="$version" '/^## / { found = $2 == version; next } found' CHANGELOG.md >"$RUNNER_TEMP/notes.md"
+          if ! grep -qxF "const release = \"v$version\"" server/version.go || [ ! -s "$RUNNER_TEMP/notes.md" ]; then
+            echo "::error::server/version.go or CHANGELOG.md lacks $version: correct it, and move the tag"
+            exit 1
+          fi
+          sed -i "s|](docs/|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/|g" "$RUNNER_TEMP/notes.md"
+      - uses: actions/setup-go@v6.0.0
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2.0.4
+        with:
+          init-shell: none
+      - name: Install Debian's keys
+        run: sudo apt-get update -q && sudo apt-get install -q -y debian-archive-keyring
+      # Ubuntu denies user namespaces to a Buildah from conda-forge, so root builds. Skopeo and Helm read Docker's login.
+      - name: Log in to the registry
+        env:
+          TOKEN: ${{ github.token }}
+        run: sudo docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+      - name: Build and push
+        run: |
+          sudo env "PATH=$PATH" make release "REGISTRY=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
+          sudo chown -R "$USER" dist
+      - name: Publish the files
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file "$RUNNER_TEMP/notes.md" dist/*
