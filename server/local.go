@@ -218,7 +218,11 @@ func (c *Local) nodeLocked(id string) *localNode {
 func (n *localNode) stop() error {
 	node := n.node
 	n.node = nil
-	return node.close(node.kill)
+	err := node.close(node.kill)
+	if errors.Is(err, shard.ErrRemoved) {
+		return nil // the test has asked for that
+	}
+	return err
 }
 
 func (c *Local) close() {
