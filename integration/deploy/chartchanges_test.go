@@ -97,7 +97,7 @@ func chartChanges() map[string]chartChange {
 			values:  witness, has: []string{"operator: NotIn", byRole},
 		},
 
-		"machines":    {values: "nodes: 3", has: []string{"nodeTaintsPolicy: Honor", `RINGRAFT_MACHINE, valueFrom: {"fieldRef":{"fieldPath":"spec.nodeName"}}`}},
+		"machines":    {values: "nodes: 3", has: []string{"nodeTaintsPolicy: Honor", "minReadySeconds: 35", `RINGRAFT_MACHINE, valueFrom: {"fieldRef":{"fieldPath":"spec.nodeName"}}`}},
 		"an own zone": {values: `environment: {RINGRAFT_ZONE: a, RINGRAFT_MACHINE: ""}`, has: []string{`ZONE, value: "a"`}, lack: []string{"metadata.labels", "spec.nodeName"}},
 		"an own spread": {
 			values: "topologySpreadConstraints: [{topologyKey: rack, maxSkew: 2, whenUnsatisfiable: DoNotSchedule}]",

@@ -127,6 +127,9 @@ maxBytes: ""
 # A pod that is told to stop keeps running while a group would lose its majority without it, for at most this time.
 terminationGracePeriodSeconds: 86400
 
+# The pause between two pods of a rolling restart. Keep it above the time for which DNS has a pod's old address, usually 30 s.
+minReadySeconds: 35
+
 # The DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
 

@@ -84,7 +84,7 @@ spec:
   # An upgrade goes on to the next node when the last one has caught up.
   # With a partition, a broken pod that is deleted meanwhile comes back in the new version.
   updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
-  minReadySeconds: 5
+  minReadySeconds: {{ include "text" .Values.minReadySeconds | default 35 | int }}
   template:
     metadata:
       {{- $labels := printf "%s\nringraft/role: %s" (include "labels" .) (ternary "witness" "data" $witness) }}
