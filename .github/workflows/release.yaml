@@ -1,16 +1,19 @@
-# A version's tag publishes the images and the chart in the owner's registry at GitHub, and the other files as a release there.
+# A version's tag publishes the images and the chart in the registry that the variable REGISTRY names, and the other files as a release.
 name: release
 on:
   push:
     tags: ["v[0-9]+.[0-9]+.[0-9]+"]
 permissions:
   contents: write
-  packages: write
 jobs:
   release:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    env:
+      REGISTRY: ${{ vars.REGISTRY }}
     steps:
+      - name: Check the registry
+        run: ': "${REGISTRY:?set this variable of the repository, for example to registry.example/team}"'
       - uses: actions/checkout@v5.0.0
         with:
           fetch-depth: 0
@@ -37,11 +40,12 @@ jobs:
       # Ubuntu denies user namespaces to a Buildah from conda-forge, so root builds. Skopeo and Helm read Docker's login.
       - name: Log in to the registry
         env:
-          TOKEN: ${{ github.token }}
-        run: sudo docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+          NAME: ${{ vars.REGISTRY_USER }}
+          TOKEN: ${{ secrets.REGISTRY_PASSWORD }}
+        run: sudo docker login "${REGISTRY%%/*}" --username "$NAME" --password-stdin <<<"$TOKEN"
       - name: Build and push
         run: |
-          sudo env "PATH=$PATH" make release "REGISTRY=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
+          sudo env "PATH=$PATH" make release "REGISTRY=$REGISTRY"
           sudo chown -R "$USER" dist
       - name: Publish the files
         env:
