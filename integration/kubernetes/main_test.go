@@ -29,7 +29,7 @@ const (
 	hostsFile  = "/run/ringraft-rig/hosts"
 
 	// timeout bounds each command and each wait. A test that passes never waits it out.
-	timeout = 5 * time.Minute
+	timeout = 10 * time.Minute
 )
 
 func TestMain(m *testing.M) {

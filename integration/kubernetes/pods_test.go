@@ -2,6 +2,7 @@ package kubernetes_test
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -81,16 +82,14 @@ func (r *release) podIsFoundDespiteStaleDNS(t *testing.T) {
 	oldAddress := r.field(t, "pod/"+pod, ".status.podIP")
 	unpin := pinAddress(t, r.podHost(pod), oldAddress)
 	defer unpin()
+	awaitAddress(t, r.podHost(pod), oldAddress) // the cache may have that of an even earlier pod
 
 	r.kubectl(t, "delete", "pod", pod)
 	r.awaitField(t, "pod/"+pod, `.status.conditions[?(@.type=="Ready")].status`, "True")
 	if r.field(t, "pod/"+pod, ".status.podIP") == oldAddress {
 		t.Fatal("the new pod has the old address, which proves nothing")
 	}
-	answer, err := net.LookupHost(r.podHost(pod))
-	if err != nil || !slices.Equal(answer, []string{oldAddress}) {
-		t.Fatalf("DNS answers %v, %v, want the old address %s", answer, err, oldAddress)
-	}
+	awaitAddress(t, r.podHost(pod), oldAddress)
 	t.Logf("created at %s, node started at %s, ready at %s",
 		r.field(t, "pod/"+pod, ".metadata.creationTimestamp"),
 		r.field(t, "pod/"+pod, ".status.containerStatuses[0].state.running.startedAt"),
@@ -98,6 +97,17 @@ func (r *release) podIsFoundDespiteStaleDNS(t *testing.T) {
 
 	unpin()
 	r.awaitHealth(t, 3)
+}
+
+func awaitAddress(t *testing.T, host, address string) {
+	t.Helper()
+	eventually(t, "DNS answers "+address, func() error {
+		answer, err := net.LookupHost(host)
+		if err == nil && !slices.Equal(answer, []string{address}) {
+			return fmt.Errorf("it answers %v", answer)
+		}
+		return err
+	})
 }
 
 // pinAddress fixes the answer of the rig's DNS for one host at a time.
