@@ -2,8 +2,10 @@
 marks a job as failed if the connection breaks while it stores the result, although the job is done."""
 import os
 import sys
+import time
 
 import celery
+import celery.signals
 import redis
 
 import work
@@ -21,6 +23,19 @@ def square(self, n):
     return n * n
 
 
+@celery.signals.worker_ready.connect
+def note_ready(**_):
+    work.insist(client.set, "worker-ready", time.monotonic())
+
+
+def restart_unless_starting(kill):
+    """A worker that starts slowly does not hang. A kill could hit its first job, which Celery then loses, also with Redis."""
+    ready = work.insist(client.get, "worker-ready")
+    if ready is not None and time.monotonic() > float(ready) + work.STUCK:
+        work.insist(client.delete, "worker-ready")
+        kill()
+
+
 def done(i, job):
     """Tell whether a job is done, and check the result if there is one."""
     found = client.hget("squares", job.id)
@@ -30,12 +45,12 @@ def done(i, job):
 def main():
     # With these three, Celery 5 may take no more jobs after a lost connection, also from Redis.
     without = ["--without-mingle", "--without-gossip", "--without-heartbeat"]
-    restart = work.keep_running(sys.executable, "-m", "celery", "-A", "celery_jobs", "worker", "--concurrency", "2", *without)
+    kill = work.keep_running(sys.executable, "-m", "celery", "-A", "celery_jobs", "worker", "--concurrency", "2", *without)
     work.jobs(
         send=lambda i: work.insist(square.delay, i),
         done=done,
         waits=lambda: client.exists("celery", "unacked") > 0,
-        restart=restart,
+        restart=lambda: restart_unless_starting(kill),
     )
 
 
