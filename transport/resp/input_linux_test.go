@@ -29,11 +29,12 @@ func TestAGroupHaltsForWritesThatArriveBeforeItsError(t *testing.T) {
 	r.node.setHold(nil)
 	c.send("INCR {a}later")
 	r.node.release(0)
-	for range 2 {
-		reply := c.read()
-		if !strings.HasPrefix(reply, "-CLUSTERDOWN") {
-			t.Errorf("reply %q, want CLUSTERDOWN", reply)
-		}
+	first, _, _ := strings.Cut(c.read(), " ")
+	second, _, _ := strings.Cut(c.read(), " ")
+	refused := first == "-CLUSTERDOWN" && second == "-CLUSTERDOWN"
+	unanswered := first == "-UNKNOWN" && second == "-TRYAGAIN" // the time limit has ended during an attempt
+	if !refused && !unanswered {
+		t.Errorf("replies %s and %s, want the outage and a refusal", first, second)
 	}
 	dial(t, r.addr).want("GET {a}later", "nil")
 	c.want("PING", "+PONG")

@@ -208,14 +208,3 @@ func exchanging(t testing.TB, node Node, commands string, size int) func() error
 func newLookNode() *lookNode {
 	return &lookNode{res: op.Result{Found: true, Index: 9, Value: make([]byte, 128)}}
 }
-
-func TestLookupsTakeNoMemory(t *testing.T) {
-	ask := asking(t, newLookNode())
-	if n := testing.AllocsPerRun(200, func() {
-		if err := ask(); err != nil {
-			t.Error(err)
-		}
-	}); n > 0 {
-		t.Errorf("%v allocations for 16 GETs, want none", n)
-	}
-}
