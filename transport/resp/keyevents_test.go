@@ -1,7 +1,10 @@
 package resp
 
 import (
+	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -146,4 +149,47 @@ func TestEventsOfExpiriesAddNothingToATransaction(t *testing.T) {
 			t.Errorf("%s: got %d operations, want %d", classes, operations.Load(), want)
 		}
 	}
+}
+
+func TestUnheardEventsAddNothingToTheLog(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	_, addr := startServer(t, ServerConfig{Node: node})
+	c := dial(t, addr)
+	var mu sync.Mutex
+	var sent []string
+	node.setHold(func(req op.Request) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		switch o := req.Op.(type) {
+		case op.Txn:
+			sent = append(sent, fmt.Sprintf("txn of %d and %d", len(o.Compares), len(o.Then)))
+		case op.Series:
+			sent = append(sent, fmt.Sprintf("series of %d", len(o.Ops)))
+		}
+		return false
+	})
+	work := func() []string {
+		for _, line := range []string{"SET k v EX 100", "XADD x * f v", "RPUSH l a b", "LTRIM l 0 0", "LPOP l", "HSET h f v", "HDEL h f", "ZADD z GT 1 a"} {
+			c.do(line)
+		}
+		c.transaction("SET k v", "INCR k")
+		c.wantEval("nil", `redis.call("incr", "a")`, "0")
+		mu.Lock()
+		defer mu.Unlock()
+		taken := sent
+		sent = nil
+		return taken
+	}
+	work()
+	want := work()
+	c.want("CONFIG SET notify-keyspace-events KEAnm", "+OK")
+	var got []string
+	for range 500 { // until the node has the lease
+		got = work()
+		if slices.Equal(got, want) {
+			return
+		}
+	}
+	t.Errorf("with events: %q\nwithout: %q", got, want)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/roster"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/eventlease"
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/functions"
 	"github.com/ringraft/ringraft/transport/resp/internal/pause"
@@ -81,6 +82,8 @@ func (s *Server) handle(from string, message []byte) ([]byte, error) {
 		return s.host.Handle(s.ctx, message[1:])
 	case len(message) > 0 && message[0] == functions.Mark:
 		return s.functions.Handle(message[1:]), nil
+	case len(message) > 0 && message[0] == eventlease.Mark:
+		return s.eventLease.Handle(message[1:])
 	case len(message) > 0 && message[0] == batchMark:
 		return op.EncodeDetail(struct{}{}), nil
 	}
@@ -96,6 +99,7 @@ func (s *Server) connectPeers() {
 	s.peers = peers.New(s.cfg.Node)
 	s.hub = pubsub.New(s.peers, s.cfg.Memory)
 	s.hub.UseLog(s.ctx, pubsub.Log{Node: s.cfg.Node.ID(), Cluster: s.cfg.Cluster, Replicas: s.cfg.Replicas})
+	s.eventLease = eventlease.New(s.peers)
 	s.scripts = scripts.New(s.peers, s.cfg.Memory)
 	s.functions = functions.New(functions.Config{
 		Cluster: s.cfg.Cluster, Replicas: s.cfg.Replicas, Peers: s.peers, Pool: s.scripts.Pool(), Timeout: s.cfg.CommandTimeout,

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/roster"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/failover"
 	"github.com/ringraft/ringraft/transport/resp/internal/keyevents"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
@@ -55,7 +56,9 @@ func newPort(s *Server, listener net.Listener, defaults session.Defaults) *port 
 }
 
 func (s *Server) connectPorts(defaults session.Defaults) {
-	events := keyevents.Config{Cluster: s.cfg.Cluster, Broker: s.hub, Memory: s.cfg.Memory, Timeout: s.cfg.CommandTimeout}
+	events := keyevents.Config{
+		Cluster: s.cfg.Cluster, Broker: s.hub, Lease: s.eventLease, Memory: s.cfg.Memory, Timeout: s.cfg.CommandTimeout, Barriers: new(caller.Seen),
+	}
 	s.plain = newPort(s, s.cfg.Listener, defaults)
 	s.plain.keyEvents = keyevents.ForPlainPort(s.ctx, events)
 	defaults.ClusterPort = true

@@ -2,6 +2,8 @@ package redis
 
 import (
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -73,4 +75,49 @@ func TestSimAFlushedKeyIsDeletedBeforeItIsWrittenAgain(t *testing.T) {
 			t.Errorf("the events are %q", got)
 		}
 	})
+}
+
+// TestSimTheFirstSubscriberHearsTheRightNames, although the writes in flight at all nodes have none.
+func TestSimTheFirstSubscriberHearsTheRightNames(t *testing.T) {
+	t.Parallel()
+	inRoundsCluster(t, 2, func(t *testing.T, c *roundsCluster) {
+		c.connect("n1").want("OK", "CONFIG SET notify-keyspace-events EA")
+		for round, node := range []string{"n1", "n2", "n3", "n1"} {
+			time.Sleep(6 * time.Second) // nodes may ask for the lease again
+			stop := c.keepPushing()
+			time.Sleep(100*roundTime + time.Duration(round)*roundTime/3)
+			listener := c.connect(node)
+			listener.run("PSUBSCRIBE __keyevent*")
+			for range 50 {
+				message, err := listener.ReadReply()
+				if err != nil || message.Items[2].Content() != "__keyevent@0__:rpush" {
+					t.Errorf("at %s: %q, %v", node, message.Text, err)
+					break
+				}
+			}
+			stop()
+			listener.Socket.Close()
+		}
+		c.CheckDigests()
+	})
+}
+
+// keepPushing sends RPUSH at each node, by itself and in transactions over all groups.
+func (c *roundsCluster) keepPushing() (stop func()) {
+	var stopped atomic.Bool
+	var writers sync.WaitGroup
+	for _, node := range []string{"n1", "n2", "n3"} {
+		for _, commands := range [][]string{{"RPUSH " + node + " x"}, inMulti(c.each("RPUSH {%s}" + node + " x")...)} {
+			writer := c.connect(node)
+			writers.Go(func() {
+				for !stopped.Load() {
+					writer.run(commands...)
+				}
+			})
+		}
+	}
+	return func() {
+		stopped.Store(true)
+		writers.Wait()
+	}
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 )
 
-// The keyspace event "keymiss" is about reads, which the log does not have. So while it is on, the executor runs all reads, and publishes it.
+// The keyspace event "keymiss" is about reads, which the log does not have. So while somebody may hear it, the executor runs all reads,
+// and publishes it.
 
 // MissEvents is the class of that event.
 const MissEvents = "m"

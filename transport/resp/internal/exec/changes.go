@@ -50,8 +50,8 @@ func (e *entry) condition() op.Cond {
 // wasAbsent reports whether the commit finds no record at the key.
 func (e *entry) wasAbsent() bool { return e.read && e.stored.Version == 0 }
 
-// namedEvents are the classes of keyspace events that a transaction must name. The replicas know expiries and evictions themselves.
-const namedEvents = "g$lshztdnm"
+// NamedEvents are the classes of keyspace events that a transaction must name. The replicas know expiries and evictions themselves.
+const NamedEvents = "g$lshztdnm"
 
 // appendEvents names the change of a key, even if it has no events. Otherwise listeners would take it for a write of another protocol.
 func (t *Tx) appendEvents(ops []op.Op, e *entry) []op.Op {

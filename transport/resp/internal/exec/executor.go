@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/messagelog"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/eventlease"
 )
 
 // This file decides which jobs share a transaction.
@@ -47,6 +48,8 @@ type Config struct {
 	Timeout  time.Duration // of a command
 	Publish  func(ctx context.Context, messages []Message)
 	Log      MessageLog // nil: Publish gets all messages
+
+	EventLease *eventlease.Lease // nil: transactions never leave out their keyspace events
 }
 
 // Executor runs the jobs of a node.

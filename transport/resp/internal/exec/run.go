@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -138,13 +139,20 @@ func (b *batch) newTx() *Tx {
 	table := b.borrowTable(min(len(first.Keys), op.MaxTxnKeys))
 	t := &Tx{source: s, shared: b.shared(), leastOverdraft: op.FullOverdraft, entryTable: table}
 	t.limits = op.Limits{MaxValue: int(s.groups.Settings.MaxValueBytes), Features: s.groups.FeatureLevel, Databases: s.groups.Settings.NumDatabases()}
-	t.named = t.logsPages() && s.groups.Settings.TellsOf(namedEvents)
+	t.named = t.logsPages() && s.groups.Settings.TellsOf(NamedEvents)
+	if t.named && compat.At(s.groups.FeatureLevel).NamedSeries {
+		t.leased = b.cfg.EventLease.BeginWrite()
+		t.named = !t.leased
+	}
 	t.memory.Account = first.Memory
 	return t
 }
 
-// closeTx releases the memory of a transaction.
+// closeTx releases what a transaction holds.
 func (x *Executor) closeTx(t *Tx) {
+	if t.leased {
+		x.cfg.EventLease.EndWrite()
+	}
 	t.memory.Set(0)
 	x.returnTable(t)
 }

@@ -38,7 +38,8 @@ var (
 type Tx struct {
 	source *source
 	limits op.Limits
-	named  bool // keyspace events are on
+	named  bool // somebody may hear its keyspace events
+	leased bool // it omits its keyspace events under the event lease
 	shared bool // other jobs wait for it
 
 	*entryTable

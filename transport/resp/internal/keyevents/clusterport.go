@@ -125,10 +125,14 @@ func (f *ownFeed) run(ctx context.Context, started func()) {
 
 func (f *ownFeed) read(ctx context.Context, at changefeed.Attempt) (changefeed.Page, error) {
 	o := op.Follow{Key: []byte(f.notifier.eventPrefix()), Prefix: true, From: at.From, Limit: op.MaxKeys}
-	if !at.Starts() {
+	opts := caller.Options{User: access.System}
+	if at.Starts() {
+		opts.Level = op.Session
+		opts.Seen = f.notifier.cfg.Barriers
+	} else {
 		o.Wait = op.MaxWait
 	}
-	return changefeed.PageOf(f.notifier.cfg.Cluster.Follow(ctx, f.group, o, caller.Options{User: access.System}))
+	return changefeed.PageOf(f.notifier.cfg.Cluster.Follow(ctx, f.group, o, opts))
 }
 
 func (f *ownFeed) handle(at changefeed.Attempt, page changefeed.Page) {

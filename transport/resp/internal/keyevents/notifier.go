@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/eventlease"
 	"github.com/ringraft/ringraft/transport/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
 )
@@ -26,8 +27,11 @@ const lostTrack = "this node has lost track of the changes of keys"
 type Config struct {
 	Cluster *caller.Caller
 	Broker  *pubsub.Broker
+	Lease   *eventlease.Lease
 	Memory  *budget.Budget // nil is no limit
 	Timeout time.Duration  // how long a subscription waits for the follower
+
+	Barriers *caller.Seen // shared by all ports, see writeBarriers
 }
 
 // Notifier sends keyspace events to the subscribers of one port. Any goroutine may use it.
@@ -74,7 +78,7 @@ func (n *Notifier) Subscribe() {
 	ctx, stop := context.WithCancel(n.lifetime)
 	n.stop = stop
 	n.begun = make(chan struct{})
-	n.follower.Go(func() { n.follow(ctx) })
+	n.follower.Go(func() { n.run(ctx) })
 }
 
 // AwaitStart returns when the changes are followed, or after a timeout. Call it before subscriptions are confirmed.

@@ -41,8 +41,8 @@ type batchState struct {
 	singly int
 	// largeResults says that a series has ended early. The executor has room for more results.
 	largeResults bool
-	// named says that keyspace events were on at the last plan.
-	named bool
+	// naming is that of the last planned series.
+	naming naming
 }
 
 // firstCommand is the first memory of a batch's slices. Most batches have one command, and are then one block of memory.

@@ -9,8 +9,8 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 )
 
-// While keyspace events of writes are on, a series begins with their names. So a simple write needs no executor, and no node needs to know
-// who listens. See op.AttachSeriesNames.
+// While somebody may hear the keyspace events of writes, a series begins with their names. So a simple write needs no executor. See
+// op.AttachSeriesNames.
 
 const (
 	// writeEvents are the classes of keyspace events that have the names of commands.
@@ -19,22 +19,67 @@ const (
 	maxNamedOps = op.MaxKeys - 1
 )
 
-// namesSeries reports whether series begin with names now.
-func namesSeries(m *placement.Map) bool {
-	return m.Settings.TellsOf(writeEvents) && compat.At(m.FeatureLevel).NamedSeries
+// naming says how direct operations get their keyspace events.
+type naming uint8
+
+const (
+	needsNoNames  naming = iota
+	omitsNames           // under the event lease
+	seriesNames          // in the first operation of the series
+	executorNames        // they cannot go to the log as they are
+)
+
+// beginNaming chooses for the members of a commit. Call endNaming when it has its result.
+func (f *Front) beginNaming(members []*unit) naming {
+	m := f.Cluster.Map()
+	facts := compat.At(m.FeatureLevel)
+	misses := m.Settings.TellsOf(command.MissEvents)
+	switch {
+	case !facts.LargeTransactions, !misses && !needNames(m, members):
+		return needsNoNames
+	case !facts.NamedSeries:
+		return executorNames
+	}
+	leased := f.EventLease.BeginWrite()
+	switch {
+	case leased:
+		return omitsNames
+	case misses, polls(members), !fitNamedSeries(m, members):
+		return executorNames
+	}
+	return seriesNames
 }
 
-// eventsNeedExecutor reports whether only the executor can give a write its events. inSeries says that it may get a series.
-func eventsNeedExecutor(m *placement.Map, cmd *command.Spec, o op.Op, inSeries bool) bool {
-	switch {
-	case m.Settings.TellsOf(command.MissEvents):
-		return true
-	case !m.Settings.TellsOf(writeEvents), namesItself(m, o):
-		return false
-	case !inSeries, !namesSeries(m), !cmd.HasFixedEvents(o):
-		return true
+func (f *Front) endNaming(n naming) {
+	if n == omitsNames {
+		f.EventLease.EndWrite()
 	}
-	return op.Check(o, m.Limits()) != nil // it must get its own error, and not that of a series
+}
+
+// sendsMisses reports whether somebody may hear the event "keymiss".
+func (f *Front) sendsMisses() bool {
+	m := f.Cluster.Map()
+	if !m.Settings.TellsOf(command.MissEvents) {
+		return false
+	}
+	return !compat.At(m.FeatureLevel).NamedSeries || !f.EventLease.Use()
+}
+
+func needNames(m *placement.Map, members []*unit) bool {
+	return m.Settings.TellsOf(writeEvents) && slices.ContainsFunc(members, func(u *unit) bool { return !namesItself(m, u.op) })
+}
+
+func fitNamedSeries(m *placement.Map, members []*unit) bool {
+	limits := m.Limits()
+	for _, u := range members {
+		if namesItself(m, u.op) {
+			continue
+		}
+		if !u.HasFixedEvents(u.op) || op.Check(u.op, limits) != nil { // it must get its own error, and not that of a series
+			return false
+		}
+	}
+	return len(members) <= maxNamedOps
 }
 
 // namesItself reports whether an operation needs no names, because those for writes of other protocols are right.

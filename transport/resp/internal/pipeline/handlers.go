@@ -171,11 +171,9 @@ func (p *Pipeline) transact(long bool, r *wire.Reply, body func(*command.Tx) err
 // Change executes a write on elements for the running command, with a delivery if that is a pop.
 func (p *Pipeline) Change(ctx context.Context, e op.Element) (res op.Result) {
 	cmd := p.front.Catalog.Original(e.Name)
-	if p.front.direct(cmd, e, false) != nil {
-		res = p.changeDirectly(ctx, e)
-		if !res.Err.AnswerTooLarge() || !compat.At(p.front.Cluster.Map().FeatureLevel).LargeTransactions {
-			return res
-		}
+	res, done := p.tryDirectChange(ctx, cmd, e)
+	if done {
+		return res
 	}
 	trial := p.NewReply(p.session.Proto()) // a pop removes only elements that fit into a reply
 	defer trial.Memory.Set(0)
@@ -204,6 +202,21 @@ func (p *Pipeline) ReadOnPages(e op.Elements) (res op.Result) {
 		return op.Fail(err)
 	}
 	return res
+}
+
+// tryDirectChange reports false if the executor must run the write.
+func (p *Pipeline) tryDirectChange(ctx context.Context, cmd *command.Spec, e op.Element) (res op.Result, done bool) {
+	write := unit{Request: command.Request{Spec: cmd}, op: p.front.direct(cmd, e)}
+	if write.op == nil {
+		return res, false
+	}
+	naming := p.front.beginNaming([]*unit{&write})
+	defer p.front.endNaming(naming)
+	if naming == seriesNames || naming == executorNames {
+		return res, false
+	}
+	res = p.changeDirectly(ctx, e)
+	return res, !res.Err.AnswerTooLarge() || !compat.At(p.front.Cluster.Map().FeatureLevel).LargeTransactions
 }
 
 func (p *Pipeline) changeDirectly(ctx context.Context, e op.Element) op.Result {

@@ -116,7 +116,7 @@ func (f *Front) prepareOp(u *unit) bool {
 	if err != nil || o == nil {
 		return err != nil
 	}
-	u.op = f.direct(u.Spec, o, true)
+	u.op = f.direct(u.Spec, o)
 	if u.op != nil && wire.IsLong(u.size) && len(u.Key()) > 2*op.MaxLongKey { // the executor refuses it without a copy
 		u.op = nil
 	}
@@ -143,7 +143,7 @@ func (f *Front) classifyComposite(u *unit) {
 
 // direct returns the operation of a command as it goes to its group, or nil if the executor must run it. A direct operation reads nothing
 // on this node, so it cannot conflict with other writes of its key.
-func (f *Front) direct(cmd *command.Spec, o op.Op, inSeries bool) op.Op {
+func (f *Front) direct(cmd *command.Spec, o op.Op) op.Op {
 	m := f.Cluster.Map()
 	switch {
 	case !compat.At(m.FeatureLevel).LargeTransactions:
@@ -157,7 +157,7 @@ func (f *Front) direct(cmd *command.Spec, o op.Op, inSeries bool) op.Op {
 			return nil
 		}
 		return o
-	case eventsNeedExecutor(m, cmd, o, inSeries), cmd.Has(command.Unbounded), cmd.Elements(o) > directElements:
+	case cmd.Has(command.Unbounded), cmd.Elements(o) > directElements:
 		return nil
 	}
 	return op.Lowered(o, m.FeatureLevel)
