@@ -141,6 +141,16 @@ var readFaults = []fault{
 		nets:  []net{{"TestReadsAreSpreadWhileAKeyIsHot"}},
 	},
 	{
+		name: "unnamedwrites", what: "The first subscriber of keyspace events does not wait for the writes that have no names.",
+		edits: []edit{{`return l.writes.Load() == 0`, `return true`}},
+		nets:  []net{{"TestNoWriteLacksItsEventsWhileSomebodyListens"}},
+	},
+	{
+		name: "keptlease", what: "Nodes leave out keyspace events, although a client has subscribed.",
+		edits: []edit{{`l.revokeAll(ctx, granted.until)`, ``}},
+		nets:  []net{{"TestSimTheFirstSubscriberHearsTheRightNames"}},
+	},
+	{
 		name: "nospread", what: "Clients do not spread their reads of a hot key.",
 		edits: []edit{{`a.walk.named = c.newest().anyNode()`, `a.walk.named = nil`}},
 		nets:  []net{{"TestReadsOfAPinnedKeyGoToAllNodes"}},
