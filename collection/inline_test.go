@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,6 +33,21 @@ func (s *stored) size() int {
 
 func (s *stored) inlined() bool { return tree.Open(s.root, s.pages).Inline() != nil }
 
+func (s *stored) compareInlineRead(t *testing.T, verb *Verb, args [][]byte, want Answer) {
+	t.Helper()
+	got := Answer{Number: 7, Found: true} // of an earlier command
+	answered := verb.ReadInline(s.root, args, nil, &got)
+	if answered != (s.inlined() && slices.Contains([]string{"hget", "hexists", "sismember", "zscore"}, verb.Name)) {
+		t.Fatalf("%s %q: answered is %v", verb.Name, args, answered)
+	}
+	if !want.Found {
+		want.Value = nil
+	}
+	if answered && !reflect.DeepEqual(got, want) {
+		t.Fatalf("%s %q: got %+v, want %+v", verb.Name, args, got, want)
+	}
+}
+
 // do also checks that a command leaves its input alone, and that an inline collection grows by no more than it has announced.
 func (s *stored) do(t *testing.T, now int64, words [][]byte) (answer Answer, changed bool) {
 	t.Helper()
@@ -43,6 +59,7 @@ func (s *stored) do(t *testing.T, now int64, words [][]byte) (answer Answer, cha
 		most += verb.Grows(c, args) + 2*len(bytes.Join(args, nil)) + 64*len(args)
 	}
 	answer, changed = verb.Do(c, args)
+	s.compareInlineRead(t, verb, args, answer)
 	if !bytes.Equal(s.root, before) {
 		t.Fatalf("%q has changed the stored root", words)
 	}

@@ -11,6 +11,18 @@ const inlineMark = 0
 // Inline returns what SetInline has stored, or nil.
 func (t *Tree) Inline() []byte { return t.inline }
 
+// InlineOf is [Tree.Inline] for an encoded tree.
+func InlineOf(encoded []byte) []byte {
+	if len(encoded) < 2 || encoded[0] != inlineMark {
+		return nil
+	}
+	count, n := binary.Uvarint(encoded[1:])
+	if count == 0 {
+		return nil
+	}
+	return encoded[1+n:]
+}
+
 // SetInline stores n elements in a tree without pairs. The tree keeps their memory, and does not look at them. With n = 0, the tree
 // is empty again, and can take pairs.
 func (t *Tree) SetInline(elements []byte, n int) {

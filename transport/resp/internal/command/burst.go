@@ -1,8 +1,6 @@
 package command
 
 import (
-	"math/rand/v2"
-
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -47,11 +45,11 @@ func withLookups(rows []Spec) []Spec {
 }
 
 // FillElements is Spec.Op for LookUpElements, without an allocation. It returns false if the arguments are wrong.
-func (cmd *Spec) FillElements(o *op.Elements, args [][]byte) bool {
+func (cmd *Spec) FillElements(o *op.Elements, args [][]byte, seed uint64) bool {
 	o.Key = args[0]
 	o.Name = cmd.verb
 	o.Args = args[1:]
-	o.Seed = rand.Uint64()
+	o.Seed = seed
 	return cmd.check == nil || cmd.check(o.Args) == nil
 }
 

@@ -248,6 +248,6 @@ func (o *fieldOptions) get(t *Tx, key []byte, r *wire.Reply) error {
 			values[i] = nil
 		}
 	}
-	RenderAnswer(r, collection.Answer{Shape: collection.Values, List: values})
+	RenderAnswer(r, &collection.Answer{Shape: collection.Values, List: values})
 	return err
 }
