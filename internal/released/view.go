@@ -72,6 +72,9 @@ func ClusterView(ctx context.Context, c *client.Client) ([]string, error) {
 		if len(u.Keys) > 0 {
 			v.say("cluster user %s: keys %v", u.Name, u.Keys)
 		}
+		if u.OwnDatabases {
+			v.say("cluster user %s: databases %v, patterns %v, channel patterns %v", u.Name, u.Databases, u.Patterns, u.ChannelPatterns)
+		}
 	}
 	for _, r := range m.Rules {
 		v.say("cluster rule %s: evict %s, max-bytes %d, no-flush %v", r.Prefix, r.Evict, r.MaxBytes, r.NoFlush)

@@ -44,6 +44,10 @@ func (c *cluster) fill(ctx context.Context, part string) {
 	if c.level >= op.Transfers {
 		c.fillCountersAndMessages(ctx, name, part)
 	}
+	if c.level >= op.Tenants {
+		c.fillTenants(ctx, name, part)
+		c.fillNamedSeries(name)
+	}
 }
 
 // fillRulesAndPages writes what release 1.0.0 does not have: rules for memory and for users, packed leaves, and pages in the log.
