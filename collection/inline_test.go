@@ -21,6 +21,7 @@ type stored struct {
 	anyLayout bool
 	root      []byte
 	pages     memory
+	reader    InlineReader
 }
 
 func (s *stored) size() int {
@@ -36,8 +37,8 @@ func (s *stored) inlined() bool { return tree.Open(s.root, s.pages).Inline() != 
 func (s *stored) compareInlineRead(t *testing.T, verb *Verb, args [][]byte, want Answer) {
 	t.Helper()
 	got := Answer{Number: 7, Found: true} // of an earlier command
-	answered := verb.ReadInline(s.root, args, nil, &got)
-	if answered != (s.inlined() && slices.Contains([]string{"hget", "hexists", "sismember", "zscore"}, verb.Name)) {
+	answered := s.reader.Read(verb, s.root, args, &got)
+	if answered != (s.inlined() && len(args) <= inlineReadFields && slices.Contains([]string{"hget", "hmget", "hexists", "sismember", "zscore"}, verb.Name)) {
 		t.Fatalf("%s %q: answered is %v", verb.Name, args, answered)
 	}
 	if !want.Found {
@@ -77,7 +78,7 @@ func (s *stored) do(t *testing.T, now int64, words [][]byte) (answer Answer, cha
 
 // inlineCommands have these placeholders: @ is a name, $ a value, ^ a score, and % a small number.
 var inlineCommands = map[Type]string{
-	Hash: "hset @ $ @ $ @ $ @ $ @ $ @ $,hset @ $,hsetnx @ $,hincrby @ %,hincrbyfloat @ 0.5,hdel @ @,hget @,hmget @ @,hstrlen @,hlen,hgetall,hkeys," +
+	Hash: "hset @ $ @ $ @ $ @ $ @ $ @ $,hset @ $,hsetnx @ $,hincrby @ %,hincrbyfloat @ 0.5,hdel @ @,hget @,hmget @ @,hexists @,hstrlen @,hlen,hgetall,hkeys," +
 		"hvals,hpttl fields 1 @,hpersist fields 1 @,hexpire 0 fields 1 @,hash|ends,hscan 0 9,hscan 2000000000 9,hrandfield % withvalues,hrandfield",
 	Set: "sadd @ @ @ @ @ @ @ @ @,sadd @,srem @ @,scard,sismember @,smismember @ @,smembers,sscan 0 9,sscan 2000000000 9,srandmember %,spop",
 	Sorted: "zadd ^ @ ^ @ ^ @ ^ @,zadd gt ch ^ @ ^ @,zadd xx ^ @,zadd 1 @ 1 @,zincrby ^ @,zrem @ @,zcard,zscore @,zmscore @ @,zrank @ withscore," +

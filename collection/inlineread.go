@@ -1,58 +1,90 @@
 package collection
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/tree"
 )
 
-// To find one element of an inline collection takes less time than to set up a Call. Such an element has no deadline, and no setting
-// changes how it is read.
+// inlineReadFields is how many fields an InlineReader gets at once.
+const inlineReadFields = 16
 
-// ReadInline answers as Do does, if the command reads one element and the encoded tree is inline. The collection must have the verb's type.
-// The answer may refer to encoded, or to the spare capacity of scratch.
-func (v *Verb) ReadInline(encoded []byte, args [][]byte, scratch []byte, a *Answer) (answered bool) {
-	shape, readsOne := v.shapeOfOneElement()
-	if !readsOne || len(args) != 1 {
-		return false
-	}
+// InlineReader looks up elements of inline collections by their names, which takes less time than to set up a [Call]. Such elements have
+// no deadlines, and no setting changes how they are read. The zero value works.
+type InlineReader struct {
+	numbers []byte // the texts of integers and scores
+	values  [][]byte
+}
+
+// Read answers as [Verb.Do] does, if the command is such a lookup and the encoded tree is inline. The collection must have the verb's type.
+// The answer is valid as long as encoded, and until the reader's next call.
+func (r *InlineReader) Read(v *Verb, encoded []byte, args [][]byte, a *Answer) (answered bool) {
 	cells := tree.InlineOf(encoded)
-	if len(cells) == 0 {
+	if len(cells) == 0 || !v.Takes(len(args)) || len(args) > inlineReadFields {
 		return false
 	}
-	at := offsetOfName(cells, args[0], v.Type != Set)
+	r.Release()
 	*a = Answer{}
-	a.Shape = shape
-	switch {
-	case at < 0:
-	case shape == Number:
-		a.Number = 1
+	switch v.Name {
+	case "hexists", "sismember":
+		a.Shape = Number
+		if offsetOfName(cells, args[0], v.Type != Set) >= 0 {
+			a.Number = 1
+		}
+	case "hget":
+		a.Shape = Value
+		a.Value = r.text(valueOfName(cells, args[0]))
+	case "zscore":
+		a.Shape = Score
+		a.Value = r.scoreText(valueOfName(cells, args[0]))
+	case "hmget":
+		for _, field := range args {
+			r.values = append(r.values, r.text(valueOfName(cells, field)))
+		}
+		a.Shape = Values
+		a.List = r.values
 	default:
-		a.Found = true
-		a.Value = valueText(cellAt(cells, skipCell(cells, at)), shape, scratch)
+		return false
 	}
+	a.Found = a.Value != nil
 	return true
 }
 
-func (v *Verb) shapeOfOneElement() (shape Shape, readsOne bool) {
-	switch v.Name {
-	case "hget":
-		return Value, true
-	case "zscore":
-		return Score, true
-	case "hexists", "sismember":
-		return Number, true
-	}
-	return shape, false
+// Release ends the life of the last answer.
+func (r *InlineReader) Release() {
+	clear(r.values)
+	r.values = reuse.Empty(r.values)
+	r.numbers = reuse.Empty(r.numbers)
 }
 
-func valueText(value cell, shape Shape, scratch []byte) []byte {
-	switch {
-	case shape == Score:
-		return number.AppendScore(scratch, value.score())
-	case value.isInteger():
-		return strconv.AppendInt(scratch, value.integer(), 10)
+// valueOfName returns nil if the element is missing.
+func valueOfName(cells, name []byte) cell {
+	at := offsetOfName(cells, name, true)
+	if at < 0 {
+		return nil
 	}
-	return value[1:]
+	return cellAt(cells, skipCell(cells, at))
+}
+
+func (r *InlineReader) text(value cell) []byte {
+	switch {
+	case value == nil:
+		return nil
+	case !value.isInteger():
+		return value[1:]
+	}
+	start := len(r.numbers)
+	r.numbers = strconv.AppendInt(r.numbers, value.integer(), 10)
+	return slices.Clip(r.numbers[start:])
+}
+
+func (r *InlineReader) scoreText(score cell) []byte {
+	if score == nil {
+		return nil
+	}
+	r.numbers = number.AppendScore(r.numbers, score.score())
+	return r.numbers
 }

@@ -141,5 +141,9 @@ func (p *pages) reset() {
 		p.drafts = nil
 	}
 	reuse.Poison(p.lastKey[:cap(p.lastKey)])
-	*p = pages{drafts: reuse.Empty(p.drafts), lastKey: p.lastKey}
+	drafts := reuse.Empty(p.drafts)
+	lastKey := p.lastKey
+	*p = pages{} // filled in place: copying a new struct stalls the processor
+	p.drafts = drafts
+	p.lastKey = lastKey
 }
