@@ -49,6 +49,7 @@ func (in *inputReads) answerFirst(input []byte) (size int, answered []BurstRead)
 		return 0, nil
 	}
 	in.collect(input)
+	defer in.release()
 	if len(in.reads) == 0 {
 		return 0, nil
 	}
