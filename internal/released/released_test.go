@@ -28,6 +28,10 @@ var promised = map[string]struct {
 		58, []string{"bolt", "restoring", "shared", "witness"}, []string{"snapshot 8", "hash xxhash", "hash redis"},
 		[]string{"entry 3", "refill", "staged", "flush", "replace", "upload", "note-flush", "draft-string"},
 	},
+	"d7f531e7": {
+		59, []string{"bolt", "restoring", "shared", "witness"}, []string{"snapshot 8", "hash xxhash", "hash redis"},
+		[]string{"entry 3", "refill", "staged", "flush", "replace", "upload", "note-flush", "draft-string", "series"},
+	},
 }
 
 func TestEveryReleaseOpensWhole(t *testing.T) {
