@@ -26,6 +26,7 @@ var pools = map[string]string{
 	"transport/resp/internal/exec.tables":      "*e = entry{}",
 	"transport/resp/internal/exec.workspaces":  "workspace.Release()",
 	"transport/resp/internal/pipeline.batches": "b.reset()",
+	"transport/resp/internal/pipeline.lookups": "reuse.Empty(",
 	"transport/resp/script.idle":               "box.run(",
 }
 
