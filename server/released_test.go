@@ -46,15 +46,27 @@ func TestClustersOfEarlierReleasesServe(t *testing.T) {
 			} else {
 				wantValues(ctx, t, c, released.Torn, "whole", "whole")
 			}
-			// Clients do not see these. The cluster got one of each with every user but its administrator.
-			if m := node.shard.Map(); len(m.Users) > 0 && (len(m.Pinned) != len(m.Users)-1 || len(m.Revoked) != len(m.Users)-1) {
-				t.Errorf("%d users, the pinned keys %q and the revoked certificates %v", len(m.Users), m.Pinned, m.Revoked)
-			}
+			wantPinsAndRevocations(t, node)
 			wantUpgrade(ctx, t, c)
 			if _, err := c.Set(ctx, "new", []byte("value")); err != nil {
 				t.Errorf("a write: %v", err)
 			}
 		})
+	}
+}
+
+// wantPinsAndRevocations checks what clients do not see. The cluster got one of each with every user but its administrator and its tenants.
+func wantPinsAndRevocations(t *testing.T, node *Node) {
+	t.Helper()
+	m := node.shard.Map()
+	want := 0
+	for _, user := range m.Users {
+		if user.Name != released.Admin && !user.OwnDatabases {
+			want++
+		}
+	}
+	if len(m.Pinned) != want || len(m.Revoked) != want {
+		t.Errorf("the pinned keys are %q, and the revoked certificates %v; want %d of each", m.Pinned, m.Revoked, want)
 	}
 }
 
