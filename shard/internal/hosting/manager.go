@@ -89,7 +89,7 @@ type Manager struct {
 	opening openingStates
 	replays audit.Replays
 
-	changing sync.Mutex // held while a replica is opened, or closed to be opened again. It is taken before mu and the table's lock
+	changing tasks.Mutex // held while a replica is opened, or closed to be opened again. It is taken before mu and the table's lock
 
 	mu           sync.RWMutex
 	outOfService map[uint64]string       // by group: why its replica here is in quarantine
@@ -98,7 +98,7 @@ type Manager struct {
 
 // New returns a manager without replicas.
 func New(c Config) *Manager {
-	return &Manager{Config: c, outOfService: map[uint64]string{}, lastEntries: map[uint64]op.LastEntry{}}
+	return &Manager{Config: c, changing: tasks.NewMutex(), outOfService: map[uint64]string{}, lastEntries: map[uint64]op.LastEntry{}}
 }
 
 // wanted returns the replicas that a map gives this node, by group.
