@@ -64,7 +64,8 @@ func TestAFullNodeTakesAndSendsLongValuesWithinItsMemory(t *testing.T) {
 	want(keys, "DBSIZE")
 	peak := livecluster.PeakMemory(t, n)
 	t.Logf("the node took up to %d of %d MiB", peak/mib, memory/mib)
-	if peak > memory && !suite.Race {
+	covered := !suite.Race && *suite.LogFlag != "bolt" // the mapped file of that log counts as RSS
+	if covered && peak > memory {
 		t.Error("that is too much")
 	}
 }
