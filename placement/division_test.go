@@ -121,6 +121,23 @@ func TestSplitsOfSkewedDataEvictNothing(t *testing.T) {
 	}
 }
 
+// Seven large tags do not spread evenly over four nodes, however finely the rest is split.
+func TestSmallGroupsBesideLargeTagsAreNotSplitForRoom(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(10) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		c := &skewedCluster{Map: atDormantLevel(sizedMap(t, 1, 1000, 1000, 1000)), t: t}
+		for range 7 {
+			c.slots[random.IntN(Slots)] += 125 << 20
+		}
+		c.spread(125 << 20)
+		c.join(1000)
+		if len(c.Groups) >= 4*groupsPerNode || c.Capacity() < 1190<<20 {
+			t.Errorf("seed %d: four nodes hold %d MiB in %d groups", seed, c.Capacity()>>20, len(c.Groups))
+		}
+	}
+}
+
 func TestPartsOfAGroupLendEachOtherRoom(t *testing.T) {
 	t.Parallel()
 	c := newSkewedCluster(t)

@@ -167,7 +167,14 @@ const forRoom = "smaller groups use the nodes' memory better"
 
 // needsSplit reports whether a split may begin now, and smaller groups would allow a higher limit.
 func (p *planner) needsSplit() bool {
-	return !p.onlyMoves && !p.waiting && p.atRest() && p.maySplitUnasked() && p.tooCoarse()
+	return !p.onlyMoves && !p.waiting && p.atRest() && p.maySplitUnasked() && p.tooCoarse() && !p.nextSplitIsSmall()
+}
+
+// nextSplitIsSmall reports whether the group to split next is smaller than all would be after the last split for room. Then the groups that
+// are too coarse cannot be split, for example because of large keys.
+func (p *planner) nextSplitIsSmall() bool {
+	next := p.largest()
+	return len(next) > 0 && p.space.shares[next[0].ID]*int64(p.mostGroups(p.dataNodes())) < wholeShare
 }
 
 // nextSplitIsLarge reports whether the group to split next has over half of a node's even share of the cluster's records, and the nodes'

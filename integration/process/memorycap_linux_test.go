@@ -42,6 +42,7 @@ func TestNodesStayWithinTheirMemory(t *testing.T) {
 		{name: "archive", nodes: 1, groups: 2, value: wasteful, archive: true, then: (*cappedCluster).restartAndVerify},
 		{name: "restore", nodes: 1, groups: 1, value: wasteful, then: (*cappedCluster).restore},
 		{name: "split", nodes: 3, groups: 1, value: wasteful, then: (*cappedCluster).grow},
+		{name: "indivisible", nodes: 3, groups: 1, value: wasteful, then: (*cappedCluster).growWithLargeValues},
 	}
 	size := *memoryCapFlag
 	if size == "" {
@@ -174,15 +175,29 @@ func (c *cappedCluster) restore() {
 	}
 }
 
-// grow adds a node to the full cache.
+// grow adds a node, after usual values have evicted the large ones.
 func (c *cappedCluster) grow() {
+	capacity := c.ClusterMap().Capacity()
+	stop := c.writeUsual()
+	c.awaitWrites(capacity)
+	stop()
+	c.growBeyond(capacity * 5 / 4)
+}
+
+// growWithLargeValues adds a node while a few values may fill the cache. These do not spread evenly: of seven, one node keeps six.
+func (c *cappedCluster) growWithLargeValues() {
+	c.growBeyond(c.ClusterMap().Capacity() * 11 / 10)
+}
+
+// growBeyond adds a node to the full cache, and waits for a higher capacity.
+func (c *cappedCluster) growBeyond(capacity int64) {
 	c.command("cluster", "config", "set", "move-rate", "1GiB")
-	capacity, keys := c.ClusterMap().Capacity(), c.keys()
+	keys := c.keys()
 	c.join()
 	c.await("more room", func() bool {
 		nodes, err := c.Status()
 		m := c.ClusterMap()
-		return err == nil && m.Capacity() > capacity*5/4 && shard.Settled(m, nodes)
+		return err == nil && m.Capacity() > capacity && shard.Settled(m, nodes)
 	})
 	if left := c.keys(); left != keys {
 		c.T.Errorf("%d of %d keys are left", left, keys)
