@@ -68,12 +68,31 @@ func wakeWitnesses(c *simcluster.Cluster) {
 	for _, m := range c.Init {
 		if c.Nodes[m.ID].Witness {
 			restartAs(c, m.ID, false)
+			awaitNoRestore(c)
 			c.Settle("warm on "+m.ID, func(placed placement.Map) bool {
 				return !slices.ContainsFunc(placed.Groups, func(g placement.Group) bool { return g.IsCold(m.ID) })
 			})
 			c.AwaitRoles()
 		}
 	}
+}
+
+// awaitNoRestore waits until the cluster has given up a restore that a fault left open. No replica changes its role before that.
+func awaitNoRestore(c *simcluster.Cluster) {
+	c.T.Helper()
+	ended := suite.ComesTrue(3*time.Minute, func() bool { return c.ClusterMap().Restoring == 0 })
+	if !ended {
+		c.T.Fatal("an abandoned restore does not end")
+	}
+}
+
+func TestSimAWitnessWakesAfterAnAbandonedRestore(t *testing.T) {
+	simulateWitness(t, func(t *testing.T, c *simcluster.Cluster) {
+		c.WriteKeys(10)
+		c.Do(op.Restore{}, op.Local)
+		c.Settle("restoring", func(m placement.Map) bool { return m.Restoring != 0 })
+		checkColdFiles(c)
+	})
 }
 
 // checkColdFiles wants the files of witnesses to give the state of the others.
