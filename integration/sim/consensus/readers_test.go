@@ -173,6 +173,11 @@ func TestSimNodesReadFromTheirNeighbours(t *testing.T) {
 		c.Settle("a reader on each", func(m placement.Map) bool { return roles(m, "n4")+roles(m, "n5") == "rr" })
 		m := c.ClusterMap()
 		group := m.Replicas("n4")[0]
+		// A later handover would end the lease of n4, and n5 would have to ask the leader.
+		c.Settle("led by the preferred replica", func(m placement.Map) bool {
+			placed, _ := m.Group(group)
+			return c.Leader(group) == placed.Replicas[0].Node
+		})
 		key := workload.KeyOf(m, group)
 		written := c.Do(op.Set{Key: key, Value: []byte("v")}, op.Local)
 		for range 50 {
