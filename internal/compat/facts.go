@@ -6,7 +6,7 @@ import (
 )
 
 // Newest is the newest feature level that this version serves.
-const Newest = 59
+const Newest = 60
 
 // Facts says what all nodes of a cluster understand. The tag of a fact is the first level at which it holds.
 type Facts struct {
@@ -70,6 +70,7 @@ type Facts struct {
 	Tenants           bool `since:"59"` // the switch Tenants, the operation Evict, and up to 1,024 databases with a rule for each
 	Machines          bool `since:"59"` // the map has the machine of each node, and data nodes claim their turn to stop
 	NamedSeries       bool `since:"59"` // a series can begin with the names of its keyspace events
+	ReplacedValues    bool `since:"60"` // the meta group remembers the former values of settings and users
 }
 
 // At returns the facts of a level. All callers share the result, and must not change it.
