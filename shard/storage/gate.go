@@ -2,6 +2,7 @@ package storage
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -9,8 +10,9 @@ import (
 // gate is what every write to a store passes: it is timed, its error is noted, and
 // none passes after shut.
 type gate struct {
-	name string
-	node *node
+	name  string
+	node  *node
+	syncs int64 // in one write
 
 	// passing is held for reading by writes under way, for writing by shut. It is
 	// apart from mu, so that a hung write hides neither the error nor isShut.
@@ -30,7 +32,9 @@ func (g *gate) write(f func() error) error {
 	if g.node.fault != nil {
 		f = g.faulty(f)
 	}
+	began := time.Now()
 	err := g.node.watchdog.time(g.name, f)
+	g.node.watchdog.syncTime.Store(int64(time.Since(began)) / g.syncs)
 	g.mu.Lock()
 	was := g.err
 	g.err = err

@@ -58,7 +58,7 @@ func (m *Memory) openContent(id ReplicaID) (*Replica, error) {
 		c = &memoryContent{store: raft.NewInmemStore(), snapshots: &memorySnapshots{}}
 		m.content[id] = c
 	}
-	replica := m.newReplica(id, countedLogs{contiguousLogs{c.store}, &m.logged}, c.store, c.snapshots, func() error { return nil })
+	replica := m.newReplica(id, countedLogs{contiguousLogs{c.store}, &m.logged}, memoryStable{c.store}, c.snapshots, func() error { return nil })
 	replica.commits = &c.commits
 	return replica, nil
 }

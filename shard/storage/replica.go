@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -23,6 +24,7 @@ type Replica struct {
 
 	shared              *sharedlog.View // nil with other kinds of log
 	commits             commitStore
+	stable              stableStore
 	logGate, stableGate *gate
 	close               func() error // has an effect only once
 }
@@ -36,13 +38,14 @@ type SnapshotStore interface {
 
 // newReplica puts the stores behind their gates. The function close frees what the
 // stores hold.
-func (n *node) newReplica(id ReplicaID, logs logStore, stable raft.StableStore, snapshots SnapshotStore, close func() error) *Replica {
-	logGate := &gate{name: "log of replica " + id.String(), node: n}
-	stableGate := &gate{name: "stable store of replica " + id.String(), node: n}
+func (n *node) newReplica(id ReplicaID, logs logStore, stable stableStore, snapshots SnapshotStore, close func() error) *Replica {
+	logGate := &gate{name: "log of replica " + id.String(), node: n, syncs: 1}
+	stableGate := &gate{name: "stable store of replica " + id.String(), node: n, syncs: boltSyncs}
 	return &Replica{
 		Logs:       gatedLogs{logs, logGate},
 		Stable:     gatedStable{stable, stableGate},
 		Snapshots:  snapshots,
+		stable:     stable,
 		logGate:    logGate,
 		stableGate: stableGate,
 		close: sync.OnceValue(func() error {
@@ -54,6 +57,16 @@ func (n *node) newReplica(id ReplicaID, logs logStore, stable raft.StableStore, 
 			return nil
 		}),
 	}
+}
+
+// SaveVote stores the current term and the vote in it, in one write to Stable.
+func (r *Replica) SaveVote(term uint64, candidate []byte) error {
+	return r.stableGate.write(func() error { return r.stable.saveVote(term, candidate) })
+}
+
+// SyncTime estimates how long a sync takes, from the last write of any replica on this node.
+func (r *Replica) SyncTime() time.Duration {
+	return time.Duration(r.logGate.node.watchdog.syncTime.Load())
 }
 
 // RecoveredCommand is [sharedlog.View.RecoveredCommand]. Other kinds of log report false.

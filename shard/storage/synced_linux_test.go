@@ -35,6 +35,7 @@ func TestWhatIsWrittenIsOnDisk(t *testing.T) {
 			{"DeleteRange of the front", func() error { return r.Logs.DeleteRange(1, 3) }},
 			{"Set", func() error { return r.Stable.Set([]byte("LastVoteCand"), []byte("n1")) }},
 			{"SetUint64", func() error { return r.Stable.SetUint64([]byte("CurrentTerm"), 2) }},
+			{"SaveVote", func() error { return r.SaveVote(3, []byte("n1")) }},
 			{"a snapshot", func() error { saveSnapshot(t, r, 8, 1, strings.Repeat("state", 10_000)); return nil }},
 			{"SaveMap", func() error { return d.SaveMap([]byte("map")) }},
 			{"Form", func() error { return d.Form("c", map[string]string{"n1": d.Identity().Incarnation}) }},

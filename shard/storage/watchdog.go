@@ -2,6 +2,7 @@ package storage
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/usage"
@@ -20,8 +21,9 @@ type watchdog struct {
 	beat    time.Duration
 	onStall func(what string, since time.Time)
 
-	wg     sync.WaitGroup // calls of onStall that run
-	writes usage.Counts   // that have ended
+	wg       sync.WaitGroup // calls of onStall that run
+	writes   usage.Counts   // that have ended
+	syncTime atomic.Int64   // ns, see Replica.SyncTime
 
 	mu      sync.Mutex
 	last    uint64                // names the newest write
