@@ -7,7 +7,7 @@ import (
 )
 
 // Raft's main loop answers nothing while it syncs an append, or waits for its state machine. A leader steps down if a majority is silent
-// for three beats. One long write can slow down all disks that much, and an election would only add to their work.
+// for half a second. One long write can slow down all disks that much, and an election would only add to their work.
 //
 // So the transport answers a heartbeat itself while Raft has an unanswered append of the same term. That changes no state, and no read or
 // write relies on the answer. Raft notes the leader's contact when it has stored the append. See docs/decisions/0029-peer-port.md.

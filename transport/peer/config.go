@@ -20,7 +20,8 @@ const (
 	pingInterval   = 500 * time.Millisecond // after so long without a message in one direction, a connection is pinged
 	reconnectWait  = 500 * time.Millisecond // how long AppendEntries and Call wait for a lost connection
 	appendTimeout  = 5 * time.Second        // for AppendEntries in all
-	voteTimeout    = 2 * time.Second        // for votes, pre-votes and TimeoutNow
+	voteTimeout    = 2 * appendTimeout      // a vote takes two syncs, and an append one
+	preVoteTimeout = 2 * time.Second        // also for TimeoutNow
 	callTimeout    = 30 * time.Second       // for a call whose context allows more, on both sides
 	chunkTimeout   = 10 * time.Second       // for the next chunk of a snapshot, and to wait for a free place to send one
 	installTimeout = 2 * time.Minute        // for the answer after a whole snapshot was sent

@@ -69,7 +69,10 @@ func (l *link) run() {
 			l.up(s)
 			started := time.Now()
 			l.down(l.serve(s))
-			ended = place{s.stream.RemoteAddr().String(), time.Now()}
+			ended = place{}
+			if s.stream.member { // the end of a stranger says nothing about the node
+				ended = place{s.stream.RemoteAddr().String(), time.Now()}
+			}
 			if time.Since(started) >= steadyAfter {
 				pause = 0
 			}
@@ -154,6 +157,7 @@ func (n *Network) open(ctx context.Context, node, addr string, p purpose) (*stre
 		return nil, fmt.Errorf("dialling node %q: %w", node, err)
 	}
 	s := newStream(n.clientEnd(conn), n.cfg.silenceTimeout)
+	s.dialled = addr
 	if err := n.track(s); err != nil {
 		return nil, err
 	}

@@ -171,10 +171,10 @@ func (n *Network) Transport(id raft.ServerID, check func(from string, message an
 }
 
 // Reachable reports whether there is a connection to the node as a member, and something has arrived on it
-// within half of silenceTimeout.
+// within half of silenceTimeout. A pause of this process does not count.
 func (n *Network) Reachable(node string) bool {
 	s, _ := n.connectionTo(node)
-	return s != nil && s.stream.member && s.stream.quiet() < n.cfg.silenceTimeout/2
+	return s != nil && s.stream.member && s.stream.expired.Load() < readWaits/2
 }
 
 // Refusal returns why a node refuses connections of this one, in its own words, or "".

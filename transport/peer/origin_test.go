@@ -34,3 +34,20 @@ func TestMemberIsReachedWhileItsNameLeadsNowhere(t *testing.T) {
 	}
 	wantError(t, err, nil)
 }
+
+func TestMovedMemberIsFoundAlthoughANamesakeHasItsOldAddress(t *testing.T) {
+	t.Parallel()
+	w := newTown()
+	a := w.node(t, Config{Self: in("a")})
+	w.node(t, Config{Self: Identity{Cluster: "other", Node: "b", Incarnation: "other-disk"}, Handle: echo})
+	_, _ = a.Call(t.Context(), "b", nil) // connects to the namesake
+	if conn, _ := a.connectionTo("b"); conn == nil || a.Reachable("b") {
+		t.Fatal("want a connection to a stranger")
+	}
+	w.node(t, Config{Self: in("b"), Handle: echo})
+	for end := time.Now().Add(time.Minute); !a.Reachable("b"); <-time.After(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the node stays with the namesake")
+		}
+	}
+}

@@ -88,10 +88,21 @@ func (c *outbound) ping(ctx context.Context) {
 		if !c.stream.wrote.Swap(false) || c.stream.quiet() >= pingInterval/2 {
 			c.out.post(kindPing, 0, nil)
 		}
-		if !c.stream.member && c.link.presence.isHeard() { // a stranger has the member's name and its old address
-			c.link.origin.alternate(true)
-			c.end(errMoved)
+		if !c.stream.member {
+			c.leaveStranger()
 		}
+	}
+}
+
+// leaveStranger ends a connection to a stranger with the member's name, once the member is known to be elsewhere.
+func (c *outbound) leaveStranger() {
+	address, known := c.link.net.addressOf(c.link.node)
+	switch {
+	case known && address != c.stream.dialled:
+		c.end(errMoved)
+	case c.link.presence.isHeard():
+		c.link.origin.alternate(true)
+		c.end(errMoved)
 	}
 }
 

@@ -228,6 +228,7 @@ func TestRevokedNodeIsCutOff(t *testing.T) {
 		for _, id := range []string{"a", "b"} {
 			dirs[id].Revoke([]placement.Certificate{{Serial: serial}})
 		}
+		time.Sleep(time.Second) // the links notice that their connections have ended
 		for _, pair := range pairs {
 			err := call(pair[0], pair[1])
 			if cut := pair[0] == "c" || pair[1] == "c"; cut != errors.Is(err, ErrUnreachable) || !cut && err != nil {

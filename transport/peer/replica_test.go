@@ -413,7 +413,7 @@ func TestEveryMessageHasADeadline(t *testing.T) {
 			}, 5 * time.Second},
 			"vote": {func() error {
 				return from.RequestVote("b/1/1", "", &raft.RequestVoteRequest{}, &raft.RequestVoteResponse{})
-			}, 2 * time.Second},
+			}, 10 * time.Second},
 			"pre-vote": {func() error {
 				return from.RequestPreVote("b/1/1", "", &raft.RequestPreVoteRequest{}, &raft.RequestPreVoteResponse{})
 			}, 2 * time.Second},

@@ -2,7 +2,9 @@ package peer
 
 import (
 	"bufio"
+	"errors"
 	"net"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +15,9 @@ import (
 // to make progress.
 const writePiece = 1 << 20
 
+// readWaits is into how many waits the time limit of a read is divided. A pause of this process uses up only one, however long it is.
+const readWaits = 4
+
 // stream is a connection with a time limit for every read, and for every piece of a write. One
 // goroutine reads, one writes.
 type stream struct {
@@ -20,12 +25,14 @@ type stream struct {
 	socket   *secured.Socket // Conn, with cheaper system calls
 	reader   *bufio.Reader   // of what arrives
 	member   bool            // both ends are members of one cluster
+	dialled  string          // the address, if this node has opened the connection
 	version  byte            // the newest that the other end speaks
 	number   uint64          // of a quiet connection, chosen by the node that opens it
 	patience time.Duration   // for a read or a piece of a write; set before it is shared
 	until    time.Time       // if set, no deadline lies behind it; for the handshake
 	opened   time.Time
 	heard    atomic.Int64 // ns after opened at which something last arrived
+	expired  atomic.Int32 // waits of Read since then
 	wrote    atomic.Bool  // since outbound.ping last looked
 	closed   atomic.Bool
 }
@@ -39,21 +46,28 @@ func newStream(c net.Conn, patience time.Duration) *stream {
 // admit notes that the other end is a member. Members send much, so they get a larger buffer.
 func (s *stream) admit() { s.member, s.reader = true, bufio.NewReaderSize(s.reader, readStep) }
 
-func (s *stream) deadline() time.Time {
-	d := time.Now().Add(s.patience)
+func (s *stream) deadline(wait time.Duration) time.Time {
+	d := time.Now().Add(wait)
 	if !s.until.IsZero() && s.until.Before(d) {
 		return s.until
 	}
 	return d
 }
 
-func (s *stream) Read(b []byte) (int, error) {
-	if err := s.SetReadDeadline(s.deadline()); err != nil {
-		return 0, err
-	}
-	n, err := s.socket.Read(b)
-	if n > 0 {
-		s.heard.Store(int64(time.Since(s.opened)))
+func (s *stream) Read(b []byte) (n int, err error) {
+	for range readWaits {
+		if err := s.SetReadDeadline(s.deadline(s.patience / readWaits)); err != nil {
+			return 0, err
+		}
+		n, err = s.socket.Read(b)
+		if n > 0 {
+			s.heard.Store(int64(time.Since(s.opened)))
+			s.expired.Store(0)
+		}
+		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			break
+		}
+		s.expired.Add(1)
 	}
 	return n, err
 }
@@ -65,7 +79,7 @@ func (s *stream) Write(b []byte) (int, error) {
 		written = s.socket.WriteNow(b[:min(len(b), writePiece)]) // usually all, and it needs no deadline
 	}
 	for written < len(b) {
-		if err := s.SetWriteDeadline(s.deadline()); err != nil {
+		if err := s.SetWriteDeadline(s.deadline(s.patience)); err != nil {
 			return written, err
 		}
 		n, err := s.Conn.Write(b[written:min(len(b), written+writePiece)])
