@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -114,6 +115,15 @@ func (a *admission) term() uint64 {
 	}
 	term, _ := a.store.Stable.GetUint64([]byte(keyTerm)) // after an error it is 0: terms far ahead wait until Raft runs
 	return term
+}
+
+// state returns the replica's role, and the end of its log. Until Raft runs, no other log counts as up to date.
+func (a *admission) state() (raft.RaftState, position) {
+	r := a.running.Load()
+	if r == nil {
+		return raft.Follower, position{term: math.MaxUint64}
+	}
+	return r.State(), positionOf(r)
 }
 
 // checkAppend checks that entries follow each other, in index and term, and can be read.

@@ -9,9 +9,6 @@ import (
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
-// keyTerm is the key of the current term in Raft's stable store.
-const keyTerm = "CurrentTerm"
-
 // bootstrap writes the first configuration of a new replica. A replica that existed before has a
 // term, and a log or a snapshot. If one of them is lost, the replica is refused: it could vote
 // twice in a term, or vote for a log that lacks entries it has acknowledged.

@@ -57,7 +57,8 @@ type compactor struct {
 	stateBytes func() int64 // see Config
 	logs       *aheadLogs
 	snapshots  storage.SnapshotStore
-	raft       *raft.Raft // set before the first call of maintain
+	raft       *raft.Raft  // set before the first call of maintain
+	config     *liveConfig // of raft
 	replica    compactedReplica
 	others     func() []raft.Server // the group's other members
 	calls      *tasks.Group
@@ -91,7 +92,7 @@ type compactedReplica interface {
 func newCompactor(r *Replica) *compactor {
 	c := &compactor{
 		host: r.host, group: r.group, log: r.log, machine: r.large, stateBytes: r.stateBytes, logs: r.logs, snapshots: r.store.Snapshots,
-		replica: r, others: r.holders.others, calls: &r.calls, ctx: r.ctx, audit: r.audit,
+		replica: r, others: r.holders.others, calls: &r.calls, ctx: r.ctx, audit: r.audit, config: &r.config,
 	}
 	c.logs.exceedsMemory = func() bool { return c.host.exceedsLogMemory(c.logs) }
 	c.logs.diskFull = c.host.disk.full.Load
@@ -285,15 +286,12 @@ func (c *compactor) snapshot(start snapshotStart) {
 
 // setTrailing tells Raft how many entries stay in the log before a snapshot, and returns that number.
 func (c *compactor) setTrailing() uint64 {
-	conf := c.raft.ReloadableConfig()
-	conf.TrailingLogs = min(c.applied.trailing(), c.snapshotAfter()/4)
+	trailing := min(c.applied.trailing(), c.snapshotAfter()/4)
 	if c.host.disk.short.Load() {
-		conf.TrailingLogs = min(conf.TrailingLogs, leastTrailing)
+		trailing = min(trailing, leastTrailing)
 	}
-	if err := c.raft.ReloadConfig(conf); err != nil {
-		c.log.Info("the number of log entries to keep cannot be changed", "err", err)
-	}
-	return conf.TrailingLogs
+	c.config.change(func(conf *raft.Config) { conf.TrailingLogs = trailing })
+	return trailing
 }
 
 func (c *compactor) writeSnapshot() {

@@ -96,9 +96,8 @@ func TestReplicaWhoseLogFailsIsStillThere(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		conf := next.raft.ReloadableConfig()
-		conf.TrailingLogs = 2
-		if err := errors.Join(next.raft.ReloadConfig(conf), next.raft.Snapshot().Error()); err != nil {
+		next.config.change(func(conf *raft.Config) { conf.TrailingLogs = 2 })
+		if err := next.raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)

@@ -57,6 +57,8 @@
 //     learn late what they missed: see announce.go and leadership.go.
 //   - Each replica waits a random time before it replaces a silent leader. It waits as long if the
 //     leader's process has ended: see elections.go.
+//   - Timeouts are fixed, and expire while the process stands still: see timeouts.go and patience.go.
+//   - A vote takes three synced writes: see votestore.go.
 //   - If a leader dies during a change of members, a majority can fail to elect another: see votes.go.
 //   - A log is limited by entries, not by bytes: see compact.go.
 //

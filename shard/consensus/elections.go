@@ -76,6 +76,7 @@ func (e *elections) departed(node string, gone bool) {
 	})
 	switch {
 	case gone:
+		e.host.patience.forget(node)
 		e.host.work.Start(func() {
 			r.positions = e.positions(slices.Concat(e.leaderless(node), e.followersOf(node)), false)
 			e.publish(r)
@@ -90,10 +91,28 @@ func (e *elections) silent(node string, followers []*Replica) {
 	r := e.see(node, func(seen *sighting) { seen.silent = true })
 	e.host.work.Start(func() {
 		r.positions = e.positions(followers, true)
-		if unheard(followers, time.Now().Add(-e.host.cfg.Heartbeat)) { // nor in any message that was still waiting
+		if e.unheard(node, followers) { // nor in any message that was still waiting
 			e.publish(r)
 		}
 	})
+}
+
+// unheard reports whether all followers of a node have waited too long for it. A process that has ended gets no extra patience.
+func (e *elections) unheard(node string, followers []*Replica) bool {
+	limit := e.host.patience.limit()
+	if e.hasEnded(node) {
+		limit = e.host.cfg.Heartbeat
+	}
+	return !slices.ContainsFunc(followers, func(r *Replica) bool {
+		silence, _ := e.host.patience.since(r.raft.LastContact())
+		return silence < limit
+	})
+}
+
+func (e *elections) hasEnded(node string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.seen[node].ended
 }
 
 // heard notes that a silent node was heard again, or that it has no followers any more.
@@ -240,7 +259,10 @@ func (e *elections) elect(node string, due []candidacy) {
 		}
 		term := r.Term()
 		e.host.work.Start(func() {
-			if e.await(node, c) && r.Term() == term {
+			if !e.await(node, c) || r.Term() != term {
+				return
+			}
+			if e.termOfEarlier(node, c, r) <= term && r.Term() == term {
 				e.becomeCandidate(node, r)
 			}
 		})
@@ -268,15 +290,31 @@ func (e *elections) await(node string, c candidacy) bool {
 	}
 }
 
+// termOfEarlier asks the voters whose turn came before this node's, and returns their highest term. A candidate answers only when it has
+// stored its vote. So a slow disk does not bring a second candidate into the same term.
+func (e *elections) termOfEarlier(node string, c candidacy, r *Replica) (highest uint64) {
+	e.mu.Lock()
+	earlier, _ := e.rule.earlier(node, c)
+	e.mu.Unlock()
+	self := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(r.id), Addr: []byte(r.id)}
+	for _, voter := range r.voters() {
+		if !slices.Contains(earlier, nodeOf(voter.ID)) {
+			continue
+		}
+		term, err := probe(r.transport, self, voter.ID, voter.Address)
+		if err == nil {
+			highest = max(highest, term)
+		}
+	}
+	return highest
+}
+
 // becomeCandidate makes r a candidate, unless there is another leader now.
 func (e *elections) becomeCandidate(node string, r *Replica) {
 	if e.host.cfg.Leaving() || !r.mayReplace(node) {
 		return
 	}
-	e.mu.Lock()
-	ended := e.seen[node].ended
-	e.mu.Unlock()
-	if ended {
+	if e.hasEnded(node) {
 		r.log.Info("starting an election: the leader's process has ended", "peer", node)
 	} else {
 		r.log.Info("starting an election: the leader is silent", "peer", node)
@@ -290,10 +328,10 @@ func (r *instance) startElection() {
 	}
 }
 
-// mayReplace reports whether this replica follows nobody but leader.
+// mayReplace reports whether this replica follows nobody but leader, and is not voting for another one.
 func (r *instance) mayReplace(leader string) bool {
 	follows := r.leader()
-	return r.raft.State() == raft.Follower && (follows == leader || follows == "")
+	return r.raft.State() == raft.Follower && !r.votes.storing.Load() && (follows == leader || follows == "")
 }
 
 func (e *elections) followersOf(node string) []*Replica {

@@ -90,6 +90,7 @@ func newTestHost(t testing.TB, node string, store Store, network Network, snapsh
 		Report:    func(context.Context, string, []byte) error { return nil },
 	})
 	h.network = network
+	h.work.Start(h.checkTimeouts)
 	t.Cleanup(h.stop)
 	return h
 }
@@ -194,6 +195,7 @@ func (g *ensemble) stop(id string) {
 	if err := errors.Join(g.networks[id].Close(), g.stores[id].Close()); err != nil {
 		g.t.Error(err)
 	}
+	g.hosts[id].stop()
 	delete(g.replicas, id)
 }
 
@@ -319,5 +321,6 @@ func (p wrappedNetwork) Transport(id raft.ServerID, check func(string, any) erro
 		raft.Transport
 		raft.WithPreVote
 		raft.WithClose
-	}{p.wrap(t), t.(raft.WithPreVote), t.(raft.WithClose)}
+		resigner
+	}{p.wrap(t), t.(raft.WithPreVote), t.(raft.WithClose), t.(resigner)}
 }

@@ -30,6 +30,7 @@ type Host struct {
 	network   Network // set by Start, before there are replicas
 	replicas  replicas
 	elections *elections
+	patience  *patience
 	snapshots snapshotPace
 	turn      snapshotTurn
 	disk      diskRoom
@@ -49,6 +50,7 @@ type HostConfig struct {
 	Store     Store
 	Log       *slog.Logger
 	Heartbeat time.Duration // a leader that is silent for so long is replaced
+	DownAfter time.Duration // takes the place of Heartbeat if it is longer, but heartbeats are as frequent as before; may be 0
 
 	SnapshotAfter    uint64        // a log grows by this many entries before the next snapshot; 0: by the size of its state
 	SnapshotInterval time.Duration // at least, between two snapshots because of the number of entries; see compact
@@ -121,6 +123,7 @@ func NewHost(cfg HostConfig) *Host {
 	h.snapshots.preserved.limit = cfg.SnapshotMemory
 	h.snapshots.hurried = cfg.MoveRate
 	h.turn.own = make(chan struct{}, 1)
+	h.patience = newPatience(cfg.Heartbeat, cfg.DownAfter)
 	h.elections = newElections(h)
 	return h
 }
@@ -129,6 +132,7 @@ func NewHost(cfg HostConfig) *Host {
 func (h *Host) Start(network Network) {
 	h.network = network
 	h.work.Start(h.beat)
+	h.work.Start(h.checkTimeouts)
 	h.work.Start(h.scrub)
 }
 
@@ -140,9 +144,9 @@ func (h *Host) Start(network Network) {
 // run.
 func (h *Host) beat() {
 	silence := newSilence(h.elections)
-	for tasks.Pause(h.ctx, UntilNext(silence.beat)) {
+	for tasks.Pause(h.ctx, UntilNext(h.patience.beat)) {
 		open := h.replicas.all()
-		silence.look(open, time.Now())
+		silence.look(open)
 		h.elections.forgetStrangers()
 		for _, r := range open {
 			r.leadership.pace()
@@ -150,6 +154,22 @@ func (h *Host) beat() {
 		h.checkDisk(open)
 		for _, r := range open {
 			r.maintain()
+		}
+	}
+}
+
+// checkTimeouts runs at the same moments as beat. Nothing blocks it, so it is late only if the process has not run.
+func (h *Host) checkTimeouts() {
+	for tasks.Pause(h.ctx, UntilNext(h.patience.beat)) {
+		before := h.patience.limit()
+		h.patience.tick()
+		if after := h.patience.limit(); after > before {
+			h.cfg.Log.Info("nodes stall repeatedly, so a failover waits longer for a while; check their CPU and network", "duration", after.Round(time.Millisecond))
+		} else if after < before && after == h.patience.least {
+			h.cfg.Log.Info("nodes no longer stall", "duration", after)
+		}
+		for _, r := range h.replicas.all() {
+			r.timeouts.check()
 		}
 	}
 }

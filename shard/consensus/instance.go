@@ -25,7 +25,10 @@ type instance struct {
 	log   *slog.Logger
 
 	raft       *raft.Raft // set only after Raft has restored its snapshot, and started its main loop
+	config     liveConfig // of raft
+	transport  raft.Transport
 	store      *storage.Replica
+	votes      *voteStore // wraps the stable store of store
 	logs       *aheadLogs // wraps the log of store
 	machine    Machine
 	large      largeMachine  // the same machine

@@ -1,14 +1,9 @@
 package consensus
 
-import (
-	"slices"
-	"time"
-
-	"github.com/hashicorp/raft"
-)
+import "github.com/hashicorp/raft"
 
 // silence finds silent leaders: nodes from which no follower here has got a heartbeat for the
-// heartbeat timeout, though all messages that arrived have been handled. It looks at every beat,
+// node's patience, though all messages that arrived have been handled. It looks at every beat,
 // and reports what it finds as suspicions does for a dead process. It repeats the report at every
 // beat, because reports expire soon.
 //
@@ -16,30 +11,22 @@ import (
 // follower must have lost its patience too. Raft's way remains for the case that no majority of the
 // voters sends such reports.
 type silence struct {
-	told     *elections
-	patience time.Duration
-	beat     time.Duration
+	told *elections
 
-	looked time.Time         // time of the last check
-	awake  time.Time         // since when it has checked at every beat; a node that was paused reports nobody
 	under  map[uint64]string // by group: the node that this node's replica follows, or followed last
 	silent map[string]bool   // nodes that were reported as silent
 }
 
 func newSilence(told *elections) *silence {
-	patience := told.host.cfg.Heartbeat
-	return &silence{told: told, patience: patience, beat: Beat(patience), under: map[uint64]string{}, silent: map[string]bool{}}
+	return &silence{told: told, under: map[uint64]string{}, silent: map[string]bool{}}
 }
 
 // look reports which leaders are silent now, and which no longer are.
-func (s *silence) look(replicas []*Replica, now time.Time) {
-	if now.Sub(s.looked) > 2*s.beat {
-		s.awake = now
-	}
-	s.looked = now
+func (s *silence) look(replicas []*Replica) {
 	followers := s.followers(replicas)
 	for node, under := range followers {
-		if now.Sub(s.awake) > s.patience && unheard(under, now.Add(-s.patience)) {
+		s.told.host.patience.await(node)
+		if s.told.unheard(node, under) {
 			s.silent[node] = true
 			s.told.silent(node, under)
 		} else if s.silent[node] {
@@ -74,9 +61,4 @@ func (s *silence) followers(replicas []*Replica) map[string][]*Replica {
 	}
 	s.under = under
 	return followers
-}
-
-// unheard reports whether no replica has heard from its leader since a time.
-func unheard(replicas []*Replica, since time.Time) bool {
-	return !slices.ContainsFunc(replicas, func(r *Replica) bool { return r.raft.LastContact().After(since) })
 }

@@ -30,8 +30,8 @@ func newListening(t *testing.T, g *ensemble) *listening {
 func (l *listening) looks(what string, while time.Duration, silent bool) {
 	l.t.Helper()
 	for end := time.Now().Add(while); time.Now().Before(end); {
-		time.Sleep(UntilNext(l.beat))
-		l.look([]*Replica{l.follower}, time.Now())
+		time.Sleep(UntilNext(Beat(testHeartbeat)))
+		l.look([]*Replica{l.follower})
 	}
 	if l.silent[l.leader] != silent {
 		l.t.Errorf("%s, its leader is called silent: %v", what, !silent)
@@ -43,14 +43,14 @@ func TestSilentLeadersAreNoticed(t *testing.T) {
 		g := newTrio(t, nil)
 		defer g.close()
 		l := newListening(t, g)
-		l.looks("while it is heard", 10*l.patience, false)
+		l.looks("while it is heard", 10*testHeartbeat, false)
 		g.fabric.Isolate(l.follower.node)
-		l.looks("after less than the timeout", l.patience/2, false)
-		l.looks("after the timeout", l.patience, true)
+		l.looks("after less than the timeout", testHeartbeat/2, false)
+		l.looks("after the timeout", testHeartbeat, true)
 		g.fabric.HealAll()
 		g.leader()
-		l.looks("since all is well", l.patience, false)
-		if !l.follower.raft.LastContact().After(time.Now().Add(-l.patience)) {
+		l.looks("since all is well", testHeartbeat, false)
+		if !l.follower.raft.LastContact().After(time.Now().Add(-testHeartbeat)) {
 			t.Fatal("the follower hears no leader")
 		}
 	})
@@ -62,9 +62,10 @@ func TestWhoStoodStillJudgesNobody(t *testing.T) {
 		g := newTrio(t, nil)
 		defer g.close()
 		l := newListening(t, g)
-		l.looks("while it is heard", 2*l.patience, false)
+		l.looks("while it is heard", 2*testHeartbeat, false)
 		g.fabric.Isolate(l.follower.node)
-		time.Sleep(3 * l.beat) // nobody looks
-		l.looks("just after a pause", l.beat, false)
+		l.follower.host.stop() // no beat is counted
+		time.Sleep(2 * testHeartbeat)
+		l.looks("just after a pause", Beat(testHeartbeat), false)
 	})
 }

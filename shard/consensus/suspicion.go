@@ -151,16 +151,21 @@ func (d *suspicions) seesGone(node string) bool {
 // more, because it or too many others have withdrawn their reports. The time can change with new
 // reports: nobody waits for a voter that is gone, too.
 func (d *suspicions) turn(node string, c candidacy) (time.Time, bool) {
+	earlier, called := d.earlier(node, c)
+	return c.at.Add(c.wait + time.Duration(len(earlier))*candidateDelay), called
+}
+
+// earlier returns the voters whose turn comes before this node's. called is false if this node has no turn.
+func (d *suspicions) earlier(node string, c candidacy) (_ []string, called bool) {
 	about := d.nodes[node]
 	if about == nil {
-		return time.Time{}, false
+		return nil, false
 	}
 	voters := d.voters(c.group)
 	agreeing := about.agreeing(c.group, voters, c.at)
 	place := slices.Index(agreeing, d.self)
 	if place < 0 || len(agreeing) <= len(voters)/2 {
-		return time.Time{}, false
+		return nil, false
 	}
-	ahead := d.left(agreeing[:place])
-	return c.at.Add(c.wait + time.Duration(ahead)*candidateDelay), true
+	return slices.DeleteFunc(agreeing[:place], d.seesGone), true
 }
