@@ -23,9 +23,6 @@ func startRingraft(t *testing.T, m mode, drains bool) *ringraftSystem {
 	if m != sentinelMode {
 		f.flags = append(f.flags, "--archive", t.TempDir())
 	}
-	if *faultRounds == 1 { // no measurement
-		f.flags = append(f.flags, "--heartbeat", "2s") // a busy machine must cause no election, and so no error
-	}
 	size := nodes
 	if drains {
 		size++

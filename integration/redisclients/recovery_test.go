@@ -14,7 +14,7 @@ import (
 
 var (
 	chosenFaults  = flag.String("faults", "move,split,drain,silent,kill,restart", "the `list` of faults in TestRecovery")
-	faultRounds   = flag.Int("failovers", 1, "how often TestRecovery repeats the faults silent and kill; with more than 1, the nodes have their default heartbeat")
+	faultRounds   = flag.Int("failovers", 1, "how often TestRecovery repeats the faults silent and kill")
 	recoveryLimit = flag.Duration("recovery", patience, "how long TestRecovery waits for the clients after a fault")
 )
 
