@@ -46,6 +46,7 @@ func TestConfigErrorsNameTheField(t *testing.T) {
 		"ClientMemory":    {ClientMemory: 1 << 20},
 		"Memory":          {Memory: -1},
 		"StopTimeout":     {StopTimeout: time.Millisecond},
+		"DownAfter":       {DownAfter: time.Millisecond},
 		"Heartbeat":       {Heartbeat: time.Hour},
 		"StallAfter":      {StallAfter: -1},
 	} {

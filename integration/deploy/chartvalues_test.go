@@ -110,6 +110,7 @@ func checkChartValues(t *testing.T) {
 			"{nodes: 1, initialNodes: 1}", []string{`JOIN, value: "ringraft-0.ringraft-nodes.default.svc:7411"`}, nil,
 		},
 		"a witness that joins": {"witness: {enabled: true, resources: null}", []string{memory + `"256MiB"`, "seq 0 2) witness-0", "saves memory only"}, []string{"ringraft-witness-0="}},
+		"more patience":        {"downAfter: 3s", []string{`RINGRAFT_DOWN_AFTER, value: "3s"`}, []string{"WARNING"}},
 		"two copies in memory": {"memoryCopies: 2", []string{`RINGRAFT_MEMORY_COPIES, value: "2"`}, []string{"witness", "WARNING"}},
 		"Redis's slots":        {"{slots: redis, redisCluster: null}", []string{`RINGRAFT_SLOTS, value: "redis"`}, []string{"7000", "WARNING"}},
 		"the values of 1.0.0, reused": {
@@ -225,6 +226,7 @@ func checkWrongChartValues(t *testing.T) {
 		"{nodes: 1, initialNodes: 1, witness: {enabled: true}}":                       "two nodes",
 		"redisCluster: {enabled: true, ports: 402}":                                   "the limit is",
 		"redisCluster: {enabled: true, ports: 7000-7015}":                             "ports",
+		"downAfter: 3000":                    "downAfter",
 		"memoryCopies: 1":                    "memoryCopies",
 		"password: hunter2":                  "password",
 		`insecure: "false"`:                  "insecure",

@@ -55,6 +55,7 @@ native: 127.0.0.1:1
 peer: 127.0.0.1:2
 groups: 7
 stop-timeout: 3s
+down-after: 2s
 insecure: true
 min-free: 1GiB
 client-memory: 2GiB
@@ -70,7 +71,7 @@ init:
 		ID: "from-flag", Data: "/env", RedisRead: "bounded=2s", RedisOrder: "connection", RedisMaxWait: 5 * time.Second, Native: "127.0.0.1:1", Peer: "127.0.0.1:2", AdvertisePeer: "host:9",
 		Init:   []server.Member{{ID: "from-flag", Peer: "127.0.0.1:2"}, {ID: "n2", Peer: "127.0.0.1:3"}},
 		Groups: 7, LeaderPlacement: "together", Replicas: 3, Insecure: true, Log: storage.LogShared, MinFree: 1 << 30, ClientMemory: 2 << 30, StopTimeout: 3 * time.Second,
-		Heartbeat: 500 * time.Millisecond, StallAfter: 10 * time.Second,
+		Heartbeat: 500 * time.Millisecond, DownAfter: 2 * time.Second, StallAfter: 10 * time.Second,
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
@@ -243,6 +244,7 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 		{good + " --min-free 64XB", "--min-free"},
 		{good + " --client-memory 1MiB", "--client-memory"},
 		{good + " --client-memory much", "--client-memory"},
+		{good + " --down-after 0s", "--down-after"},
 		{good + " --stop-timeout 0s", "--stop-timeout"},
 		{good + " --log-level loud", "--log-level"},
 		{good + " --log-format xml", "--log-format"},
