@@ -133,6 +133,8 @@ const (
 	FewerReplicas = 58
 	// Tenants is the level from which a cluster can have 1,024 databases, and a rule for each. See docs/decisions/0035-feature-levels.md.
 	Tenants = 59
+	// OwnEviction is the level from which a large request evicts the keys of its own rule first. See docs/decisions/0096-memory-of-nodes.md.
+	OwnEviction = 60
 )
 
 // takes refuses an operation that a node of the cluster may not know.

@@ -14,7 +14,7 @@ func (Evict) NumSlots() int         { return 1 }
 func (o Evict) Slot(int) uint16     { return o.OnSlot }
 func (o Evict) Check(Limits) *Error { return checkAtLeast("keep", o.Keep, 0) }
 func (o Evict) Apply(s State) Result {
-	return Result{Unmet: !asGroup(s).EvictDownTo(o.Keep, o.SpareLong)}
+	return Result{Unmet: !asGroup(s).EvictDownTo(o.Keep, o.SpareLong, nil)}
 }
 
 func (o Evict) AppendTo(b []byte) []byte {
@@ -24,3 +24,17 @@ func (o Evict) AppendTo(b []byte) []byte {
 func (r *reader) evict() Op {
 	return Evict{OnSlot: r.slot("slot"), Keep: r.int("keep"), SpareLong: r.bool("spare_long")}
 }
+
+// EvictOwn is an [Evict] that takes only keys under one rule.
+type EvictOwn struct {
+	Evict
+	Owner []byte // a key of the request, in any group. It selects the rule, and counts as used instead of being evicted
+}
+
+func (EvictOwn) Code() Code                 { return CodeEvictOwn }
+func (o EvictOwn) AppendTo(b []byte) []byte { return appendBytes(o.Evict.AppendTo(b), o.Owner) }
+func (o EvictOwn) Apply(s State) Result {
+	return Result{Unmet: !asGroup(s).EvictDownTo(o.Keep, o.SpareLong, o.Owner)}
+}
+
+func (r *reader) evictOwn() Op { return EvictOwn{Evict: r.evict().(Evict), Owner: r.bytes("owner")} }

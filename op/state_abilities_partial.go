@@ -119,7 +119,7 @@ func (p partialState) ApplyStaged(o Write) Result {
 	return Fail(errPiecesMissing())
 }
 
-func (partialState) EvictDownTo(int64, bool) (done bool) { return true }
+func (partialState) EvictDownTo(int64, bool, []byte) (done bool) { return true }
 
 func (p partialState) SpareSessions() {
 	if s, ok := p.state.(interface{ SpareSessions() }); ok {

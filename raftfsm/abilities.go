@@ -76,8 +76,8 @@ func (s *state) Fits(grow int64) bool                          { return s.room.F
 func (s *state) Room(grow int64, rationed op.Ration) *op.Error { return s.room.Room(grow, rationed) }
 func (s *state) Ruled() bool                                   { return s.room.Ruled() }
 
-func (s *state) EvictDownTo(keep int64, spareLong bool) bool {
-	return s.room.evictDownTo(keep, spareLong)
+func (s *state) EvictDownTo(keep int64, spareLong bool, owner []byte) bool {
+	return s.room.evictDownTo(keep, spareLong, owner)
 }
 
 func (s *state) Flush(o op.Flush) bool { return s.flushes.Flush(o) }

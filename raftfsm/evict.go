@@ -78,8 +78,12 @@ func (rm *room) evictOverdue(first *int) bool {
 // evictSteps is how many records one op.Evict removes at most.
 const evictSteps = 4096
 
-// evictDownTo is for op.Evict. It leaves the events of outboxes.
-func (rm *room) evictDownTo(keep int64, spareLong bool) (done bool) {
+// evictDownTo is for op.Evict and op.EvictOwn. It leaves the events of outboxes.
+func (rm *room) evictDownTo(keep int64, spareLong bool, owner []byte) (done bool) {
+	partition := anyPartition
+	if len(owner) > 0 {
+		partition = rm.records.partitions.of(owner)
+	}
 	spared := 0
 	for range evictSteps {
 		if rm.committedBytes() <= keep {
@@ -89,11 +93,11 @@ func (rm *room) evictDownTo(keep int64, spareLong bool) (done bool) {
 		if removed {
 			continue
 		}
-		victim, found := rm.victim(anyPartition)
+		victim, found := rm.victim(partition)
 		switch {
 		case !found, victim.Stamp > rm.command.stampBefore, spared == lockedVictims:
 			return true
-		case spareLong && rm.records.partitions.sizeOf(&victim) > op.MaxValueLimit:
+		case spareLong && rm.records.partitions.sizeOf(&victim) > op.MaxValueLimit, bytes.Equal(victim.Key, owner):
 			rm.records.use(victim.Slot, bytes.Clone(victim.Key))
 			spared++
 		default:

@@ -48,3 +48,19 @@ func TestEvictCanSpareLongValues(t *testing.T) {
 		}
 	}
 }
+
+func TestEvictOwnLeavesOtherRulesAndItsOwner(t *testing.T) {
+	t.Parallel()
+	f := withPagedStrings(64<<20, rule.AllKeysLRU, rule.Rule{Prefix: "blog:"}, rule.Rule{Prefix: "shop:"})
+	keys := []string{"other", "shop:1", "blog:owner", "blog:1", "blog:2"}
+	for _, key := range keys {
+		do(t, f, 1, set(key, "v"))
+	}
+	do(t, f, 2, op.EvictOwn{Owner: []byte("blog:owner")})
+	for i, key := range keys {
+		found := do(t, f, 2, set(key, "v"))[0].Found
+		if want := i < 3; found != want {
+			t.Errorf("%s: found %v, want %v", key, found, want)
+		}
+	}
+}

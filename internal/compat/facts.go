@@ -71,6 +71,7 @@ type Facts struct {
 	Machines          bool `since:"59"` // the map has the machine of each node, and data nodes claim their turn to stop
 	NamedSeries       bool `since:"59"` // a series can begin with the names of its keyspace events
 	ReplacedValues    bool `since:"60"` // the meta group remembers the former values of settings and users
+	OwnEviction       bool `since:"60"` // the operation EvictOwn
 }
 
 // At returns the facts of a level. All callers share the result, and must not change it.

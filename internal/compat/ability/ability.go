@@ -47,7 +47,8 @@ type GroupOps[SetClock, Flush, NoteFlush, Write, Result any] interface {
 	// SpareSessions lets the rest of the command count no sessions towards the limit, as far as they have room of their own.
 	SpareSessions()
 	// EvictDownTo evicts a bounded number of records. It is done if at most so many logical bytes are left, or nothing can be evicted.
-	EvictDownTo(keep int64, spareLong bool) (done bool)
+	// With an owner, it takes only other keys under the rule of that key.
+	EvictDownTo(keep int64, spareLong bool, owner []byte) (done bool)
 }
 
 // Batches is the part of a [Group] that stores several commands on one collection together.
