@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"fmt"
 
+	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -17,7 +18,7 @@ import (
 
 const (
 	// smallOverdraftShare: a small overdraft is one in so many bytes of the limit or the quota.
-	smallOverdraftShare = 16
+	smallOverdraftShare = claim.OverdraftShare
 	// fullOverdraft is more bytes than any group has.
 	fullOverdraft = 1 << 60
 	// leastWorkingRoom is the room for sessions and transactions in a small group, in bytes.

@@ -2,11 +2,9 @@ package raftfsm
 
 import (
 	"encoding/binary"
-	"fmt"
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
@@ -72,13 +70,7 @@ func (s *state) QuotaLeft(key []byte) (quota int, left int64) {
 
 func (s *state) OverQuota(quota int, grow int64) *op.Error {
 	p := &s.records.partitions.list[quota]
-	name := database.Quote(p.prefix)
-	if p.database < database.LowCount {
-		name = "the prefix " + name
-	}
-	return &op.Error{Kind: op.KindOutOfMemory, Message: fmt.Sprintf(
-		"%s is at its quota: %d more bytes do not fit beside the %d that %s keeps, and this group's share is %d; delete keys, or raise it with ringraft rule set",
-		name, grow, p.kept, p.policy, p.quota)}
+	return &op.Error{Kind: op.KindOutOfMemory, Message: rulematch.OverQuota(p.prefix, p.policy, grow, p.kept, p.quota)}
 }
 
 func (s *state) SizeOf(key []byte) int64 {

@@ -17,12 +17,15 @@ const (
 	ownFiles = 64
 	// reservedFiles is how many files maxclients must leave, unless that is more than half of them.
 	reservedFiles = 2048
+	// mostUploads is how many of these may hold values that are arriving.
+	mostUploads = 256
 )
 
 // newBudget returns the memory limit for clients. A quarter of Config.ClientMemory is for garbage.
 func newBudget(clientMemory int64) *budget.Budget {
 	b := budget.New(budgetLimit(clientMemory))
 	b.Garbage = clientMemory / 4
+	b.MaxUploads = int(min(mostUploads, openFiles()/16))
 	return b
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
@@ -26,6 +28,8 @@ const (
 	sparePeriod = 100 * time.Millisecond
 	// evictionSlack is how many more bytes are evicted than needed, because other clients keep writing.
 	evictionSlack = 2 << 20
+	// groupTimeout is how long a group has to catch up, or to evict.
+	groupTimeout = 3 * time.Second
 )
 
 // spareMemory is the budget.Node of a node.
@@ -82,21 +86,71 @@ func (s *spareMemory) run(ctx context.Context) {
 }
 
 func (s *spareMemory) evictShortfall(ctx context.Context) {
-	use := s.node.shard.RecordUse()
 	loan := s.node.memory.Loan()
-	spare := s.shares.Spare(use)
-	shortfall := loan.Bytes - spare
-	needed := loan.Bytes > 0 || use.Total().Pending > budget.LongValue
-	if !needed || shortfall <= 0 || !s.mayEvict(use) {
+	if s.shortfall(s.node.shard.RecordUse(), loan.Bytes) <= 0 {
+		return
+	}
+	s.evictOwn(ctx, loan)
+	use := s.currentUse(ctx, nil)
+	later := s.node.memory.Loan()
+	if !bytes.Equal(later.Owner, loan.Owner) { // its own keys go first, at the next look
 		return
 	}
 	// A copy of a long value that another node has admitted exceeds the share by less than this.
-	urgent := -spare > s.shares.Clients
+	urgent := -s.shares.Spare(use) > s.shares.Clients
+	s.evict(ctx, use, s.shortfall(use, min(loan.Bytes, later.Bytes)), op.EvictOwn{Evict: op.Evict{SpareLong: !later.EvictsLong && !urgent}})
+}
+
+// shortfall returns how many bytes must be evicted for a loan, and for the long values that are arriving.
+func (s *spareMemory) shortfall(use sizing.RecordUse, loan int64) int64 {
+	needed := loan > 0 || use.Total().Pending > budget.LongValue
+	if !needed || !s.mayEvict(use) {
+		return 0
+	}
+	return loan - s.shares.Spare(use)
+}
+
+func (s *spareMemory) currentUse(ctx context.Context, owner []byte) sizing.RecordUse {
+	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
+	defer cancel()
+	return s.node.shard.CurrentRecordUse(ctx, owner)
+}
+
+func (s *spareMemory) CheckQuotas(c claim.Claim) error {
+	ctx, cancel := context.WithTimeout(s.node.ctx, groupTimeout)
+	defer cancel()
+	if err := s.node.shard.CheckQuotas(ctx, c); err != nil {
+		return err
+	}
+	return nil
+}
+
+// EvictOwn leaves long values, since the write may have read one.
+func (s *spareMemory) EvictOwn(owner []byte, spare int64) {
+	s.evictOwn(s.node.ctx, budget.Loan{Bytes: spare, Owner: owner})
+}
+
+func (s *spareMemory) evictOwn(ctx context.Context, loan budget.Loan) {
+	use := s.node.shard.RecordUseOf(loan.Owner)
+	helps := use.Total().Own.Evictable > 0 && s.shortfall(use, loan.Bytes) > 0
+	if !helps || !compat.At(s.node.shard.Map().FeatureLevel).OwnEviction {
+		return
+	}
+	use = s.currentUse(ctx, loan.Owner)
+	s.evict(ctx, use.OnlyOwn(), s.shortfall(use, loan.Bytes), op.EvictOwn{Evict: op.Evict{SpareLong: !loan.EvictsLong}, Owner: loan.Owner})
+}
+
+// evict divides a shortfall among the groups. Without an owner, o takes the keys of all rules.
+func (s *spareMemory) evict(ctx context.Context, use sizing.RecordUse, shortfall int64, o op.EvictOwn) {
+	if shortfall <= 0 {
+		return
+	}
 	var groups sync.WaitGroup
 	for _, g := range use.Groups {
-		keep := use.Keep(g, shortfall+evictionSlack)
-		if keep < g.Committed {
-			groups.Go(func() { s.evictIn(ctx, g.Group, op.Evict{Keep: keep, SpareLong: !loan.EvictsLong && !urgent}) })
+		part := o
+		part.Keep = use.Keep(g, shortfall+evictionSlack)
+		if part.Keep < g.Committed {
+			groups.Go(func() { s.evictIn(ctx, g.Group, part) })
 		}
 	}
 	groups.Wait()
@@ -104,16 +158,20 @@ func (s *spareMemory) evictShortfall(ctx context.Context) {
 }
 
 // evictIn leaves a failure to the next look.
-func (s *spareMemory) evictIn(ctx context.Context, group uint64, o op.Evict) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+func (s *spareMemory) evictIn(ctx context.Context, group uint64, o op.EvictOwn) {
+	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
 	defer cancel()
 	for slot := range uint16(op.Slots) {
 		if s.node.shard.Map().GroupOf(slot) != group {
 			continue
 		}
 		o.OnSlot = slot
+		step := op.Op(o)
+		if o.Owner == nil {
+			step = o.Evict
+		}
 		for {
-			res := s.node.caller.Do(ctx, o, caller.Options{User: access.System})
+			res := s.node.caller.Do(ctx, step, caller.Options{User: access.System})
 			if !res.Unmet {
 				return
 			}

@@ -1,7 +1,11 @@
 package transport
 
 import (
+	"errors"
+
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/claim"
+	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -56,8 +60,27 @@ func (c *serverConn) activity() budget.Activity {
 	return budget.Activity{Serving: c.unanswered > c.waits, Unread: c.writer.Blocked(), Unsent: c.out.Held()}
 }
 
+// claimOf describes the request in a file. Without one, nothing is known before the request has its memory.
+func (c *serverConn) claimOf(body *stream.Upload) (described claim.Claim) {
+	if body == nil {
+		return described
+	}
+	body.View(func(encoded []byte) {
+		req, err := op.DecodeRequest(encoded)
+		if err != nil {
+			described.Refusal = badRequest(err)
+			return
+		}
+		described = op.ClaimOf(req.Op, c.user)
+	})
+	return described
+}
+
 // noMemory returns the answer for a budget.Shortage. A client repeats the request, unless it can never fit.
 func noMemory(err error) *op.Error {
+	if refusal, isRefusal := errors.AsType[*op.Error](err); isRefusal {
+		return refusal
+	}
 	if budget.IsFinal(err) {
 		return &op.Error{Kind: op.KindOutOfMemory, Message: err.Error()}
 	}

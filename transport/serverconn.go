@@ -75,7 +75,7 @@ func newServerConn(s *Server, conn net.Conn) *serverConn {
 	c.writer.Account = c.account
 	part := budget.Part{Account: c.account}
 	c.memory, c.out = part, stream.Outbox{Memory: part, Pieces: &s.pieces}
-	c.frames = frameReader{stream.Reader{Src: c.conn, Arm: c.arm, Memory: part}, kindRequest, kindRequest}
+	c.frames = frameReader{stream.Reader{Src: c.conn, Arm: c.arm, Memory: part, Claim: c.claimOf}, kindRequest, kindRequest}
 	if looker, ok := cfg.Handler.(op.Looker); ok {
 		c.lookups = newLookups(looker, s.usage[op.CodeGet], cfg.Requests, &c.samples.Reads)
 		c.lookups.account = c.account
@@ -201,6 +201,12 @@ func (c *serverConn) serve(f frame) {
 	if refusal := c.asClient(&req); refusal != nil {
 		c.answer(f, 0).Reply(op.Fail(refusal))
 		return
+	}
+	if len(f.body) > budget.LongValue {
+		if err := c.account.Admit(op.ClaimOf(req.Op, c.user)); err != nil {
+			c.answer(f, 0).Reply(op.Fail(noMemory(err)))
+			return
+		}
 	}
 	a := c.answer(f, req.Op.Code())
 	if _, data := req.Op.(op.Routed); data {

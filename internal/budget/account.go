@@ -31,6 +31,7 @@ type Account struct {
 	source  atomic.Int64
 	trying  atomic.Bool
 	denied  atomic.Int64
+	owner   atomic.Pointer[[]byte] // of its last claim
 
 	mu     sync.Mutex
 	held   atomic.Int64         // changes under mu

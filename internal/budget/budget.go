@@ -7,6 +7,8 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+
+	"github.com/ringraft/ringraft/internal/claim"
 )
 
 const (
@@ -23,6 +25,10 @@ type Node interface {
 	Room() Room
 	// Evict begins to evict records until the [Budget.Loan] is spare. It does not block.
 	Evict()
+	// CheckQuotas returns the error with which a quota will refuse the writes, or nil.
+	CheckQuotas(claim.Claim) error
+	// EvictOwn evicts other keys under the rule of a key, until so many bytes are spare.
+	EvictOwn(owner []byte, spare int64)
 	// TempFile returns a file without a name, or an error if the disk has no room for so many bytes.
 	TempFile(bytes int64) (*os.File, error)
 }
@@ -45,6 +51,8 @@ type Budget struct {
 	Whose string
 	// Node may be nil.
 	Node Node
+	// MaxUploads is how many values may be in temporary files at once, see [Upload].
+	MaxUploads int
 
 	limit    atomic.Int64
 	used     atomic.Int64
@@ -54,6 +62,7 @@ type Budget struct {
 	loan     atomic.Pointer[Loan]
 	returned atomic.Int64 // large pieces of memory that were not collected yet
 	queue    queue
+	uploads  uploads
 
 	mu         sync.Mutex
 	most       int // seats; 0 is no limit
@@ -102,6 +111,8 @@ type Loan struct {
 	Bytes int64
 	// EvictsLong is false while a long value in the records may be the one that the request reads, or has just written.
 	EvictsLong bool
+	// Owner is that of the request's claim, or nil.
+	Owner []byte
 }
 
 // Loan returns that of the last review.
@@ -165,6 +176,7 @@ type seat struct {
 
 	forRead atomic.Bool   // the last grant was for a read
 	clock   progressClock // only reviews use it
+	passed  overtaking    // likewise
 }
 
 // updateLocked charges the budget for the present state of the account.

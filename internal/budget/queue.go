@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/claim"
 )
 
 // reviewPeriod is the time between reviews while memory is short. A new waiter or a large change starts one at once.
@@ -28,23 +30,32 @@ type waiter struct {
 	continues bool // the request has reserved memory before
 	trying    bool // it leaves after one review
 
+	claim    func() claim.Claim // may be nil
+	asked    chan struct{}      // holds one token: a review wants the claim
+	approved atomic.Bool
+
 	done chan struct{} // closed under the account's lock
 	err  error
 }
 
 func (w *waiter) wait(deadline time.Time) error {
 	w.done = make(chan struct{})
+	w.asked = make(chan struct{}, 1)
 	w.seat.budget.queue.add(w)
 	late := time.NewTimer(time.Until(deadline))
 	defer late.Stop()
-	select {
-	case <-w.done:
-	case <-late.C:
-		w.finish(w.shortage())
-	case <-w.seat.account.interrupted:
-		w.finish(w.shortage())
+	for {
+		select {
+		case <-w.done:
+			return w.err
+		case <-w.asked:
+			w.presentClaim()
+		case <-late.C:
+			w.finish(w.shortage())
+		case <-w.seat.account.interrupted:
+			w.finish(w.shortage())
+		}
 	}
-	return w.err
 }
 
 func (w *waiter) shortage() *Shortage {

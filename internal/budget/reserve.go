@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/claim"
 )
 
 // This file has the ways in which a request asks for memory.
@@ -14,13 +16,19 @@ const MaxWait = 30 * time.Second
 
 // Shortage is the refusal of memory.
 type Shortage struct {
-	Wanted int64 // bytes
-	Final  bool  // waiting would not help: Limit is all there is
-	Limit  int64
-	whose  string
+	Wanted  int64 // bytes
+	Final   bool  // waiting would not help: Limit is all there is
+	Limit   int64
+	Refusal error // if not nil, it replaces the numbers
+	whose   string
 }
 
+func (s *Shortage) Unwrap() error { return s.Refusal }
+
 func (s *Shortage) Error() string {
+	if s.Refusal != nil {
+		return s.Refusal.Error()
+	}
 	remedy := "raise --memory or --client-memory"
 	if s.whose != "" {
 		remedy = "raise --max-memory for " + s.whose
@@ -77,12 +85,17 @@ func (a *Account) beginRequestLocked() (isNew bool) {
 }
 
 // Await reserves n more bytes until the end of the request, and waits for its turn if need be. The error is a *Shortage.
-func (a *Account) Await(n int) error { return a.await(n, reservation) }
+func (a *Account) Await(n int) error { return a.await(n, reservation, nil) }
+
+// AwaitFor is Await for a request that may write. It calls describe before anything is evicted for the request.
+func (a *Account) AwaitFor(n int, describe func() claim.Claim) error {
+	return a.await(n, reservation, describe)
+}
 
 // AwaitWithinLimit is Await for a client that has not logged in. It gets none of the records' memory.
-func (a *Account) AwaitWithinLimit(n int) error { return a.await(n, strangersReservation) }
+func (a *Account) AwaitWithinLimit(n int) error { return a.await(n, strangersReservation, nil) }
 
-func (a *Account) await(n int, kind waitKind) error {
+func (a *Account) await(n int, kind waitKind, describe func() claim.Claim) error {
 	if a == nil {
 		return nil
 	}
@@ -96,7 +109,7 @@ func (a *Account) await(n int, kind waitKind) error {
 		if granted {
 			continue
 		}
-		w := &waiter{seat: s, kind: kind, bytes: int64(n), ticket: a.ticket.Load(), continues: !isNew, trying: trying}
+		w := &waiter{seat: s, kind: kind, bytes: int64(n), ticket: a.ticket.Load(), continues: !isNew, trying: trying, claim: describe}
 		if err := w.wait(deadline); err != nil {
 			a.denied.Store(a.Held() + int64(n))
 			return err
@@ -174,6 +187,7 @@ func (a *Account) endRequest() {
 	defer a.mu.Unlock()
 	a.ticket.Store(0)
 	a.source.Store(0)
+	a.owner.Store(nil)
 	for _, s := range a.seats() {
 		s.reserveLocked(0)
 	}
@@ -202,7 +216,7 @@ func (a *Account) AwaitRoom() {
 // FileFor returns a temporary file for a value of n bytes, if the value would not fit into memory without eviction. Otherwise, and if the
 // disk has no room either, it returns nil.
 func (a *Account) FileFor(n int) *os.File {
-	if a == nil || a.node == nil || a.node.budget.Node == nil {
+	if !a.hasNode() {
 		return nil
 	}
 	for _, s := range a.seats() {

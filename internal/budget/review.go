@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// A review grants memory to the waiters in their order. If the next one cannot go on, it tries these remedies, the mildest first:
+// A review grants memory to the waiters in their order, but see overtaking.go. If the next one cannot go on, it tries these remedies, the
+// mildest first:
 //
 //  1. Wait for the running requests.
 //  2. Evict records.
@@ -22,6 +23,7 @@ type review struct {
 	idle    int64             // bytes of the other seats
 	shared  int64
 	blocked []*waiter // by ticket
+	heldUp  *bool     // see firstIsHeldUp; nil until that is called
 }
 
 // review reports whether memory is still short.
@@ -29,12 +31,11 @@ func (b *Budget) review(waiters []*waiter, shortSince time.Time) (short bool) {
 	r := review{budget: b, room: b.room(), holders: map[*seat]*holder{}}
 	r.observe(waiters, shortSince)
 	r.grant(waiters)
-	loan := Loan{Bytes: r.noteBorrower()}
+	loan := r.noteBorrower()
 	if len(r.blocked) > 0 {
-		next := r.nextWaiter()
-		awaited := r.unblock(next)
-		if awaited > loan.Bytes {
-			loan = Loan{Bytes: awaited, EvictsLong: next.seat.account.source.Load() <= LongValue || r.holders[next.seat].stuck}
+		awaited := r.loanFor(r.nextWaiter())
+		if awaited.Bytes > loan.Bytes {
+			loan = awaited
 		}
 	}
 	r.enforceLimit()
@@ -90,12 +91,13 @@ func (r *review) ledger(returned forecast, keepsShared func(*holder) bool) *ledg
 	return l
 }
 
-func (r *review) present() *ledger { return r.ledger(atPresent, func(*holder) bool { return true }) }
+func (r *review) present() *ledger { return r.ledger(atPresent, everybody) }
 
 func (r *review) drained() *ledger   { return r.ledger(afterDraining, stalledAndOpen) }
 func (r *review) unstalled() *ledger { return r.ledger(withoutStalled, nobody) }
 
 func stalledAndOpen(h *holder) bool { return h.stalled && !h.leaving }
+func everybody(*holder) bool        { return true }
 func nobody(*holder) bool           { return false }
 
 // spareFor returns the spare memory that counts if the largest request has so many bytes.
@@ -134,7 +136,10 @@ func (r *review) grant(waiters []*waiter) {
 		room, best := r.roomFor(w, max(wanted, l.largest))
 		most := l.limit - r.idle + best.Spare + best.Evictable + best.Pending + best.ForReads
 		switch {
-		case l.admitsAsSmall(h, n), hasTurn && l.admits(h, n, room):
+		case l.admitsAsSmall(h, n), l.admits(h, n, room) && (hasTurn || r.mayOvertake(w, l)):
+			if !hasTurn {
+				h.passed = overtaking{ticket: w.ticket, of: r.blocked[0].ticket}
+			}
 			l.count(h, -1)
 			*h = holder{seat: h.seat, bytes: h.bytes + n, request: h.request + n, unsent: h.unsent, pinned: h.pinned, leaving: h.leaving}
 			l.count(h, 1)
@@ -154,20 +159,36 @@ func (r *review) grant(waiters []*waiter) {
 	}
 }
 
-// noteBorrower returns how many bytes of the records' share the largest request uses.
-func (r *review) noteBorrower() (loan int64) {
+// noteBorrower returns what part of the records' share the largest request uses.
+func (r *review) noteBorrower() Loan {
 	l := r.present()
 	h := r.heaviest(func(h *holder) int64 { return h.request })
 	if h == nil || l.used <= l.limit {
 		r.budget.borrower.Store(nil)
-		return 0
+		return Loan{}
 	}
 	r.budget.borrower.Store(h.seat)
-	loan = min(l.excess(0), h.request)
+	loan := min(l.excess(0), h.request)
 	if h.forRead.Load() {
 		loan -= r.room.ForReads
 	}
-	return max(loan, 0)
+	return Loan{Bytes: max(loan, 0), Owner: h.account.ownerKey()}
+}
+
+// loanFor unblocks a waiter, and returns what part of the records' share it awaits.
+func (r *review) loanFor(w *waiter) Loan {
+	bytes := r.unblock(w)
+	if bytes <= 0 {
+		return Loan{}
+	}
+	if bytes > r.room.Spare && r.room.Evictable > 0 {
+		approved := w.mayEvict()
+		if !approved {
+			return Loan{}
+		}
+	}
+	a := w.seat.account
+	return Loan{Bytes: bytes, EvictsLong: a.source.Load() <= LongValue || r.holders[w.seat].stuck, Owner: a.ownerKey()}
 }
 
 // heaviest returns nil if no holder weighs more than the Allowance.

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
@@ -77,6 +78,17 @@ func (c *cache) Evict() {
 	c.room.Spare += freed
 	c.room.Evictable -= freed
 }
+
+var errQuota = errors.New("over the quota")
+
+func (*cache) CheckQuotas(c claim.Claim) error {
+	if c.Bytes() > 50*mib {
+		return errQuota
+	}
+	return nil
+}
+
+func (*cache) EvictOwn([]byte, int64) {}
 
 func (*cache) TempFile(int64) (*os.File, error) { return nil, errors.ErrUnsupported }
 
@@ -271,4 +283,46 @@ func TestAssumedMemoryIsOnlyForRequestsThatNeedIt(t *testing.T) {
 		first.Close()
 		third.want(t, "after that", granted)
 	})
+}
+
+func TestARequestThatFitsOvertakesButStarvesNobody(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := New(100 * mib)
+		slow := b.Open(nil)
+		large := b.Open(nil)
+		modest := b.Open(nil)
+		ask(slow, 60*mib).want(t, "the slow request", granted)
+		first := ask(large, 95*mib)
+		ask(modest, 10*mib).want(t, "while the slow request holds up the first waiter", granted)
+		slow.Close()
+		late := ask(b.Open(nil), 10*mib)
+		late.want(t, "when only an overtaker is in its way", waits)
+		ask(modest, 10*mib).want(t, "the rest of that request", granted)
+		modest.Close()
+		first.want(t, "after that", granted)
+		large.Close()
+		late.want(t, "at last", granted)
+	})
+}
+
+func TestNothingIsEvictedForARefusedClaim(t *testing.T) {
+	t.Parallel()
+	errRights := errors.New("no permission")
+	for want, c := range map[error]claim.Claim{
+		errRights: {Refusal: errRights},
+		errQuota:  {Writes: map[string]claim.Write{"k": {Bytes: 51 * mib}}},
+		nil:       {Writes: map[string]claim.Write{"k": {Bytes: 50 * mib}}},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			b := withRoom(48*mib, Room{Evictable: 200 * mib})
+			a := b.Open(nil)
+			defer a.Close()
+			err := a.AwaitFor(100*mib, func() claim.Claim { return c })
+			evicted := b.room().Spare
+			if !errors.Is(err, want) || (evicted > 0) != (want == nil) {
+				t.Errorf("got %v after %d evicted bytes, want %v", err, evicted, want)
+			}
+		})
+	}
 }

@@ -2,6 +2,7 @@
 package rulematch
 
 import (
+	"fmt"
 	"slices"
 	"sort"
 
@@ -119,4 +120,15 @@ func PolicyOf(key []byte, rules []rule.Rule, cluster rule.Policy) rule.Policy {
 		return cluster
 	}
 	return rules[i].Policy(cluster)
+}
+
+// OverQuota returns the message for a write that a quota refuses. Sessions store it, so its words must not change.
+func OverQuota(prefix string, policy rule.Policy, growth, kept, share int64) string {
+	name := database.Quote(prefix)
+	if db, _ := database.Split([]byte(prefix)); db < database.LowCount {
+		name = "the prefix " + name
+	}
+	return fmt.Sprintf(
+		"%s is at its quota: %d more bytes do not fit beside the %d that %s keeps, and this group's share is %d; delete keys, or raise it with ringraft rule set",
+		name, growth, kept, policy, share)
 }

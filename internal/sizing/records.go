@@ -4,8 +4,16 @@ package sizing
 type GroupUse struct {
 	Group     uint64
 	Committed int64
-	Evictable int64 // the part of Committed that the policy lets go
-	Pending   int64 // of unfinished writes, which evict nothing by themselves
+	Evictable int64   // the part of Committed that the policy lets go
+	Pending   int64   // of unfinished writes, which evict nothing by themselves
+	Own       RuleUse // of the rule that was asked for
+}
+
+// RuleUse is what one rule has in a group, in logical bytes.
+type RuleUse struct {
+	Bytes     int64
+	Evictable int64
+	Quota     int64 // the group's share; 0 is none
 }
 
 // RecordUse is what all replicas of a node have in memory.
@@ -20,6 +28,9 @@ func (u RecordUse) Total() (total GroupUse) {
 		total.Committed += g.Committed
 		total.Evictable += g.Evictable
 		total.Pending += g.Pending
+		total.Own.Bytes += g.Own.Bytes
+		total.Own.Evictable += g.Own.Evictable
+		total.Own.Quota += g.Own.Quota
 	}
 	return total
 }
@@ -33,6 +44,16 @@ func (s Shares) Spare(u RecordUse) int64 {
 
 // ForReads returns the part of Working that a large read may use. The node takes no large write from its clients meanwhile.
 func (s Shares) ForReads() int64 { return s.Working / 2 }
+
+// OnlyOwn returns the use as if other rules had nothing to evict.
+func (u RecordUse) OnlyOwn() RecordUse {
+	own := RecordUse{Held: u.Held}
+	for _, g := range u.Groups {
+		g.Evictable = min(g.Evictable, g.Own.Evictable)
+		own.Groups = append(own.Groups, g)
+	}
+	return own
+}
 
 // Keep returns how many bytes a group may keep if the node must free so many. Each group gives the same part of what it can evict.
 func (u RecordUse) Keep(g GroupUse, free int64) int64 {

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
@@ -36,6 +37,10 @@ type Reader struct {
 	Memory budget.Part
 	// Trusted says that the peer has logged in. Its values then get their memory in one reservation, and may exceed the budget.
 	Trusted bool
+	// MoreCopies is how often such a value will be in memory, beyond twice.
+	MoreCopies int
+	// Claim describes the message, see budget.Account.AwaitFor. It gets the file of the value that is being loaded, or nil. It may be nil.
+	Claim func(loading *Upload) claim.Claim
 
 	block   []byte
 	kept    bool // the block is never written again
@@ -123,7 +128,11 @@ func (r *Reader) more(n int) error {
 // which grows as the bytes arrive.
 func (r *Reader) Take(n int) ([]byte, error) {
 	if n > BlockSize {
-		return r.long(n)
+		b, upload, err := r.TakeLong(n)
+		if upload != nil {
+			return r.Load(upload)
+		}
+		return b, err
 	}
 	b, err := r.Peek(n)
 	if err != nil {
@@ -133,35 +142,50 @@ func (r *Reader) Take(n int) ([]byte, error) {
 	return b[:n:n], nil
 }
 
-func (r *Reader) long(n int) ([]byte, error) {
-	if r.Trusted && n > LongStep { // a mere announcement reserves nothing
+// TakeLong is Take for over BlockSize bytes. It may return them in a file instead, which the caller must load or release.
+func (r *Reader) TakeLong(n int) ([]byte, *Upload, error) {
+	reserves := r.Trusted && n > LongStep
+	if reserves { // a mere announcement reserves nothing
 		if _, err := r.Peek(BlockSize); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	var b []byte
+	var arrival pace
 	for len(b) < n {
+		if reserves {
+			upload, err := r.divert(b, n, &arrival)
+			if upload != nil || err != nil {
+				return nil, upload, err
+			}
+		}
 		if len(b) == cap(b) {
 			size, err := r.enlarge(cap(b), n)
 			if err != nil {
-				return nil, r.skipRest(n-len(b), err)
+				return nil, nil, r.skipRest(n-len(b), err)
 			}
 			b = append(make([]byte, 0, size), b...)
 		}
-		if r.r < r.w {
-			b = append(b, r.block[r.r:min(r.w, r.r+n)]...)
-			r.Skip(len(b))
-			continue
-		}
-		got, err := r.read(b[len(b):cap(b)], true)
-		r.noteProgress(len(b), got)
+		got, err := r.readValue(b[len(b):cap(b)], len(b))
 		b = b[:len(b)+got]
 		if err != nil && len(b) < n {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	r.within = true
-	return b, nil
+	return b, nil, nil
+}
+
+// readValue reads more of a value, of which so many bytes were read before.
+func (r *Reader) readValue(p []byte, before int) (int, error) {
+	if r.r < r.w {
+		got := copy(p, r.Unread())
+		r.Skip(got)
+		return got, nil
+	}
+	got, err := r.read(p, true)
+	r.noteProgress(before, got)
+	return got, err
 }
 
 // enlarge charges for the next memory of a value of n bytes, after it has filled so many. It returns the size of that memory.
@@ -177,7 +201,7 @@ func (r *Reader) enlarge(filled, n int) (size int, err error) {
 	}
 	wanted := size - filled
 	if r.Trusted {
-		wanted = 2*n - filled // the log or the records get a copy
+		wanted = r.memoryFor(n) - filled
 	}
 	if err := r.Await(wanted); err != nil {
 		return 0, err
@@ -187,23 +211,34 @@ func (r *Reader) enlarge(filled, n int) (size int, err error) {
 }
 
 // Await reserves n more bytes for the message. The error is a *budget.Shortage, or that of Arm.
-func (r *Reader) Await(n int) error {
-	account := r.Memory.Account
-	await := account.AwaitWithinLimit
-	if r.Trusted {
-		await = account.Await
-	}
-	reserved := account.TryReserve(n)
+func (r *Reader) Await(n int) error { return r.awaitFor(n, nil) }
+
+func (r *Reader) awaitFor(n int, loading *Upload) error {
+	reserved := r.Memory.Account.TryReserve(n)
 	if reserved {
-		return await(n) // at most for the garbage collector
+		return r.reserveFor(n, loading) // at most for the garbage collector
 	}
 	if err := r.Arm(true); err != nil { // earlier messages must not wait too
 		return err
 	}
-	shortage := await(n)
+	shortage := r.reserveFor(n, loading)
 	r.started = true
 	return cmp.Or(r.Arm(true), shortage) // the wait is no part of the time that the peer has
 }
+
+func (r *Reader) reserveFor(n int, loading *Upload) error {
+	describe := r.Claim
+	switch {
+	case !r.Trusted:
+		return r.Memory.Account.AwaitWithinLimit(n)
+	case describe == nil:
+		return r.Memory.Account.Await(n)
+	}
+	return r.Memory.Account.AwaitFor(n, func() claim.Claim { return describe(loading) })
+}
+
+// memoryFor returns the reservation for a value of n bytes. The log or the records get a copy.
+func (r *Reader) memoryFor(n int) int { return (2 + r.MoreCopies) * n }
 
 // skipRest discards n bytes after a shortage, and returns the reason.
 func (r *Reader) skipRest(n int, reason error) error {

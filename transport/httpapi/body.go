@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"runtime"
 
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 )
@@ -40,11 +42,23 @@ func (c *call) takeBody() *problem {
 	}
 	c.client.enter(receiving)
 	defer c.client.enter(serving)
-	var p *problem
-	if c.body, p = c.readBody(); p == nil && !c.hold(2*len(c.body)) { // once decoded, and once encoded for the log
-		p = errNoMemory()
+	body, p := c.readBody()
+	if p != nil {
+		return p
 	}
-	return p
+	c.body = body
+	copies := (bodyCopies - 1) * len(body)
+	if copies > budget.Allowance {
+		err := c.client.account.AwaitFor(copies, func() claim.Claim { return c.claimOf(body) })
+		if err != nil {
+			return c.bodyProblem(err)
+		}
+	}
+	held := c.hold(copies)
+	if !held {
+		return errNoMemory()
+	}
+	return nil
 }
 
 // bodyCopies is how often a body is in memory, with its decoded form and the entry for the log.
@@ -62,6 +76,8 @@ func (c *call) readBody() ([]byte, *problem) {
 		return nil, tooLarge(limit)
 	case length == 0:
 		return nil, nil
+	case length > stream.LongStep:
+		return c.readLongBody(int(length))
 	}
 	size := firstRead
 	if length > 0 && length < firstRead {
@@ -74,12 +90,6 @@ func (c *call) readBody() ([]byte, *problem) {
 			size = 2 * cap(b)
 			if length > 0 {
 				size = min(size, int(length)+1)
-			}
-			if length > 0 && cap(b) >= stream.BlockSize { // all at once, so that a waiting request holds little
-				err := c.client.account.Await(bodyCopies*int(length) - cap(b))
-				if err != nil {
-					return nil, tooBusy(err.Error())
-				}
 			}
 			if !c.hold(size) {
 				return nil, errNoMemory()
@@ -97,10 +107,8 @@ func (c *call) readBody() ([]byte, *problem) {
 			return b, nil
 		case tooLong:
 			return nil, tooLarge(limit)
-		case err != nil && c.client.account.Ended():
-			return nil, errNoMemory()
 		case err != nil:
-			return nil, &problem{status: http.StatusBadRequest, kind: "body", detail: "the body did not arrive: " + err.Error()}
+			return nil, c.bodyProblem(err)
 		}
 	}
 }

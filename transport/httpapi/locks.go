@@ -10,6 +10,7 @@ import (
 	"time"
 
 	api "github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -33,6 +34,12 @@ func (c *call) under() *api.Client {
 
 // commit executes a write, under the lock that the request names.
 func (c *call) commit(o op.Op) op.Result {
+	if len(c.body) > budget.LongValue {
+		err := c.client.account.Admit(op.ClaimOf(o, c.reads.User))
+		if refusal, refused := errors.AsType[*op.Error](err); refused {
+			return op.Fail(refusal)
+		}
+	}
 	opts := c.reads.At(op.Linearizable)
 	opts.Fence = c.fence
 	return c.server.cfg.Cluster.Do(c.ctx, o, opts)

@@ -121,6 +121,7 @@ func (c *conn) Run() {
 	linger := c.read()
 	c.pipeline.Flush()
 	c.session.Discard()
+	c.releaseUnusedUploads()
 	c.unsubscribeAll()
 	c.endTracking()
 	c.input.Begin() // frees the memory of the last command

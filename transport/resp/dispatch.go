@@ -42,19 +42,18 @@ func (c *conn) dispatchNext() error {
 		return nil
 	}
 	c.input.Trusted = c.session.User().MayAll() || c.session.User().Name() != ""
-	args, err := c.input.Next()
-	if err == nil {
-		err = c.reserveArguments()
-	}
+	args, err := c.readCommand()
 	if shortage, skipped := errors.AsType[*budget.Shortage](err); skipped {
 		c.session.DropQueue()
 		c.refuse(command.Request{}, wire.NoMemory(shortage))
+		c.releaseUnusedUploads()
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	c.dispatch(args)
+	c.releaseUnusedUploads()
 	return nil
 }
 

@@ -29,7 +29,8 @@ var errKeepsSending = errors.New("the client keeps sending behind a dropped writ
 // input reads the commands of a connection, within their time limits.
 type input struct {
 	wire.Reader
-	conn *conn
+	conn     *conn
+	complete [][]byte // the command that has arrived, until it has its memory
 
 	haltedAt      time.Time     // zero unless the connection waits for the silence
 	groupHaltedAt time.Time     // zero unless unread input prolongs the halt of a group
@@ -49,6 +50,7 @@ func (in *input) init(c *conn) {
 	in.drained = make(chan struct{})
 	in.Reader.Reader = stream.Reader{
 		Src: c.server.stats.CountInput(c.socket), Arm: in.beforeWait, Waiting: in.batchContinues, Memory: budget.Part{Account: c.session.Account},
+		Claim: c.claimOfInput,
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
@@ -24,6 +25,9 @@ type spareMemory struct {
 	dir   string
 	files chan *os.File
 }
+
+func (*spareMemory) CheckQuotas(claim.Claim) error { return nil }
+func (*spareMemory) EvictOwn([]byte, int64)        {}
 
 func (s *spareMemory) Room() budget.Room { return budget.Room{Spare: s.Load()} }
 func (s *spareMemory) Evict()            {}

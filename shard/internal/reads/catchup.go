@@ -30,6 +30,24 @@ func (r *Replica) UpToDate() bool {
 	return false
 }
 
+// CatchUp waits until the state shows all that was committed before the call.
+func (r *Replica) CatchUp(ctx context.Context) (err error) {
+	var index uint64
+	switch {
+	case r.group.Raft.Cold(), r.group.Raft.Dormant() != nil:
+		return op.Unavailable("the replica has no state in memory")
+	case r.group.Raft.Leads():
+		index, err = r.group.Raft.AwaitReadIndex(ctx)
+	default:
+		index, err = r.askIndex(ctx, r.group.ServingLeader())
+	}
+	if err != nil {
+		return err
+	}
+	r.askToAnnounce(ctx)
+	return r.group.FSM.Wait(ctx, index)
+}
+
 // awaitReached waits until the replica has applied an index, or would have if it were warm.
 func (r *Replica) awaitReached(ctx context.Context, index uint64) error {
 	for try := 0; r.group.Raft.Cold(); try++ {

@@ -25,6 +25,9 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 	}
 	txn := t.changes()
 	t.leavePiecesToRecords()
+	if err := t.admit(); err != nil {
+		return op.Fail(err)
+	}
 	long := drafts{Executor: b.Executor, job: jobs[0]}
 	res := op.Fail(long.send(t, &txn))
 	if res.Err == nil {

@@ -2,7 +2,9 @@ package exec
 
 import (
 	"encoding/binary"
+	"slices"
 
+	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -27,6 +29,72 @@ func (t *Tx) HoldLong(n int) bool {
 		return t.err == nil
 	}
 	return t.Hold(n)
+}
+
+// HoldScriptString is HoldLong for a string of a script. See Job.ScriptString.
+func (t *Tx) HoldScriptString(n int) bool {
+	if n > t.sourceBytes() {
+		t.scriptString = max(t.scriptString, n)
+	}
+	return t.HoldLong(n)
+}
+
+// admit refuses a long commit that exceeds a quota, before any replica has evicted for its parts.
+func (t *Tx) admit() *op.Error {
+	if t.shared || !t.writesLong() || t.commitOverdraft() == op.FullOverdraft {
+		return nil
+	}
+	c := claim.Claim{Overdraft: t.commitOverdraft() == op.SmallOverdraft}
+	for _, e := range t.entries {
+		if e.written {
+			c.Add(e.key, e.growth())
+		}
+	}
+	if err := t.memory.Account.Admit(c); err != nil {
+		return wire.ShortageError(err)
+	}
+	return nil
+}
+
+func (t *Tx) writesLong() bool {
+	return wire.IsLong(t.allowance+t.changed) || slices.ContainsFunc(t.entries, func(e *entry) bool { return e.written && e.isLongString() })
+}
+
+// growth returns by how much the commit lets the key grow at least.
+func (e *entry) growth() claim.Write {
+	switch {
+	case !e.present:
+		return claim.Write{Frees: true}
+	case e.Tree:
+		return e.collectionGrowth()
+	}
+	w := claim.Write{Frees: e.valued}
+	base := max(len(e.stored.Value), e.root.Length())
+	if e.valued {
+		w.Bytes = claim.DenseBytes(e.Value)
+		base = len(e.Value)
+	}
+	for number, chunk := range e.chunks {
+		if int(number)*chunkSize >= base {
+			w.Bytes += claim.DenseBytes(chunk.bytes)
+		}
+	}
+	return w
+}
+
+func (e *entry) collectionGrowth() claim.Write {
+	w := claim.Write{Bytes: int64(len(e.Value)), Frees: e.replaces}
+	replaced := len(e.stored.Value)
+	for number, p := range e.pages {
+		stored, known := e.storedPages[number]
+		w.Bytes += int64(len(p.bytes))
+		w.Frees = w.Frees || !known && p.bytes == nil
+		replaced += len(stored)
+	}
+	if !w.Frees {
+		w.Bytes -= int64(replaced)
+	}
+	return w
 }
 
 // leavePiecesToRecords returns the memory that the commit's pieces take among the records. Otherwise the node would evict for them twice.

@@ -67,7 +67,7 @@ func (p *Pipeline) runHandler(u *unit, r *wire.Reply) (err error) {
 		return err
 	}
 	r.MaySpool = true
-	shortage := p.withMemory(true, func() int64 {
+	shortage := p.withMemory(nil, func() int64 {
 		needed := p.session.Account.Try(run)
 		if err == nil {
 			return 0

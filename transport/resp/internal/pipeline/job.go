@@ -101,7 +101,7 @@ func (p *Pipeline) submit(j *exec.Job, r *wire.Reply) (done int, err *op.Error) 
 	if p.tracked != nil {
 		j.Observe = p.tracked.Note
 	}
-	shortage := p.withMemory(j.ReadOnly, func() (needed int64) {
+	shortage := p.withMemory(j, func() (needed int64) {
 		ctx, cancel := p.session.Time.For(j.Long || j.MayBeLong)
 		defer cancel()
 		done, err = p.front.Executor.Do(ctx, j)

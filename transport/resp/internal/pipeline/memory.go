@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/exec"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -14,23 +16,24 @@ import (
 // runs again. So it holds no keys while it waits, and the wait is no part of its time limit. See package budget.
 
 // withMemory repeats an attempt until it has had enough memory. An attempt that lacks some has no effect, and returns how many bytes the
-// account would have held.
-func (p *Pipeline) withMemory(reads bool, attempt func() (needed int64)) error {
+// account would have held. job is nil for a read outside the executor.
+func (p *Pipeline) withMemory(job *exec.Job, attempt func() (needed int64)) error {
 	account := p.session.Account
-	wasReading := account.SetReading(reads)
+	wasReading := account.SetReading(job == nil || job.ReadOnly)
 	defer account.SetReading(wasReading)
 	needed := attempt()
 	if needed == 0 {
 		return nil
 	}
 	deadline := time.Now().Add(budget.MaxWait)
+	describe := p.claimOf(p.running, job)
 	extra := int64(2 * budget.Allowance)
 	for needed > 0 && time.Now().Before(deadline) {
-		err := p.awaitMemory(int(needed + extra - account.Held()))
+		err := p.awaitMemory(int(needed+extra-account.Held()), describe)
 		shortage, refused := errors.AsType[*budget.Shortage](err)
-		if refused && shortage.Final && shortage.Wanted-shortage.Limit < extra {
+		if refused && shortage.Final && shortage.Refusal == nil && shortage.Wanted-shortage.Limit < extra {
 			left := extra - (shortage.Wanted - shortage.Limit)
-			err = p.awaitMemory(int(needed + left/2 - account.Held()))
+			err = p.awaitMemory(int(needed+left/2-account.Held()), describe)
 		}
 		if err != nil {
 			return err
@@ -44,8 +47,25 @@ func (p *Pipeline) withMemory(reads bool, attempt func() (needed int64)) error {
 	return nil
 }
 
-func (p *Pipeline) awaitMemory(n int) (err error) {
-	p.Block(func() { err = p.session.Account.Await(n) })
+// claimOf returns a function that describes a unit. Both arguments may be nil.
+func (p *Pipeline) claimOf(u *unit, job *exec.Job) func() claim.Claim {
+	if u == nil {
+		return nil
+	}
+	return func() claim.Claim {
+		estimate := command.Estimate{Rules: p.front.Cluster.Map().Rules, Measure: wire.Measure}
+		if job != nil {
+			estimate.ScriptString = int64(job.ScriptString)
+		}
+		for q := range u.commands {
+			estimate.Add(*q)
+		}
+		return estimate.Claim()
+	}
+}
+
+func (p *Pipeline) awaitMemory(n int, describe func() claim.Claim) (err error) {
+	p.Block(func() { err = p.session.Account.AwaitFor(n, describe) })
 	return err
 }
 
@@ -70,7 +90,7 @@ func (c *call) postpone(res *op.Result) bool {
 func (p *Pipeline) awaitReplyMemory(u *unit) {
 	p.session.Account.SetReading(true)
 	defer p.session.Account.SetReading(false)
-	if err := p.awaitMemory(int(u.lacks)); err != nil {
+	if err := p.awaitMemory(int(u.lacks), p.claimOf(u, nil)); err != nil {
 		p.refuse(u, wire.Error(wire.NoMemory(err)))
 	}
 }

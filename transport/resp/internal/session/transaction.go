@@ -40,6 +40,17 @@ func (s *Session) InMulti() bool { return s.transaction.open }
 // QueuedBytes returns the memory of the queued commands.
 func (s *Session) QueuedBytes() int { return s.transaction.Bytes }
 
+// Queued returns the commands for EXEC, and whether that is going to fail.
+func (s *Session) Queued() (commands []command.Request, aborted bool) {
+	return s.transaction.Commands, s.transaction.Aborted
+}
+
+// GrowQueue counts n more bytes in the arguments of the queued commands.
+func (s *Session) GrowQueue(n int) {
+	s.transaction.Bytes += n
+	s.showTransaction()
+}
+
 // InTransaction reports whether commands are queued, or keys are watched.
 func (s *Session) InTransaction() bool { return s.transaction.open || s.transaction.Watches() }
 

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -63,6 +64,9 @@ func NoMemory(shortage error) LimitError { return LimitError(ErrorOf(ShortageErr
 
 // ShortageError is the error of an operation for a budget.Shortage: OOM if the request can never fit, and otherwise TRYAGAIN.
 func ShortageError(shortage error) *op.Error {
+	if refusal, isRefusal := errors.AsType[*op.Error](shortage); isRefusal {
+		return refusal
+	}
 	if budget.IsFinal(shortage) {
 		return &op.Error{Kind: op.KindOutOfMemory, Message: shortage.Error()}
 	}

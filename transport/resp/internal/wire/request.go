@@ -48,6 +48,11 @@ func breach(format string, args ...any) error {
 type Reader struct {
 	stream.Reader
 	Size int // size of the present command's arguments, with their cost
+	// Uploads are arguments that Next has left in files. The caller must load or release them.
+	Uploads []Upload
+
+	arrived   [][]byte // see Arrived
+	announced int
 
 	long     int   // the part of Size in long values
 	shortage error // of memory for an argument
@@ -107,7 +112,11 @@ func (r *Reader) array() ([][]byte, error) {
 		return nil, err
 	}
 	args := make([][]byte, 0, min(count, 16)) // it grows as arguments arrive
+	earlier := len(r.Uploads)
+	defer r.forgetArrived()
 	for range count {
+		r.arrived = args
+		r.announced = 0
 		arg, err := r.bulk(args)
 		if err != nil {
 			return nil, err
@@ -120,6 +129,9 @@ func (r *Reader) array() ([][]byte, error) {
 	}
 	if r.shortage != nil {
 		return nil, r.shortage
+	}
+	for i := earlier; i < len(r.Uploads); i++ {
+		r.Uploads[i].command = args
 	}
 	return args, nil
 }
@@ -148,14 +160,15 @@ func (r *Reader) bulk(others [][]byte) ([]byte, error) {
 	if r.shortage != nil {
 		return nil, r.Discard(n + 2)
 	}
-	b, err := r.Take(n + 2)
+	b, err := r.take(n, len(others))
 	if err != nil {
 		return nil, r.noteShortage(err)
 	}
-	if b[n] != '\r' || b[n+1] != '\n' {
+	end := len(b) - 2
+	if b[end] != '\r' || b[end+1] != '\n' {
 		return nil, breach("expected CRLF after a bulk of %d bytes", n)
 	}
-	return b[:n:n], nil
+	return b[:end:end], nil
 }
 
 func isRestore(args [][]byte) bool {

@@ -1,0 +1,26 @@
+package raftfsm
+
+import (
+	"github.com/ringraft/ringraft/internal/sizing"
+)
+
+// This file tells a node about quotas before it proposes a write. Nothing here changes the state.
+
+// RuleUse returns what the rule of a key has. It is zero for a key without a rule.
+func (f *FSM) RuleUse(key []byte) sizing.RuleUse {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	i := f.state.records.partitions.of(key)
+	if i == 0 {
+		return sizing.RuleUse{}
+	}
+	p := &f.state.records.partitions.list[i]
+	return sizing.RuleUse{Bytes: p.bytes, Evictable: p.bytes - p.kept, Quota: p.quota}
+}
+
+// SizeOf returns the logical bytes of a key, with all pages.
+func (f *FSM) SizeOf(key []byte) int64 {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	return f.state.SizeOf(key)
+}

@@ -1,0 +1,129 @@
+package shard
+
+import (
+	"context"
+	"sync"
+
+	"github.com/ringraft/ringraft/internal/claim"
+	"github.com/ringraft/ringraft/internal/rulematch"
+	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/raftfsm"
+)
+
+// This file tells a node what its replicas hold, for decisions on memory. A replica may show the past, so it catches up before anything
+// is evicted or refused because of its state. See docs/decisions/0096-memory-of-nodes.md.
+
+// RecordUse returns what the node's replicas have in memory.
+func (n *Node) RecordUse() sizing.RecordUse { return n.RecordUseOf(nil) }
+
+// RecordUseOf is RecordUse with the part of a key's rule. key may be nil.
+func (n *Node) RecordUseOf(key []byte) sizing.RecordUse {
+	use := sizing.RecordUse{Held: n.MemoryHeld()}
+	for _, r := range n.replicas.All() {
+		g := r.Group.FSM.Use()
+		g.Group = r.Group.ID
+		if len(key) > 0 {
+			g.Own = r.Group.FSM.RuleUse(key)
+		}
+		use.Groups = append(use.Groups, g)
+	}
+	return use
+}
+
+// CurrentRecordUse is RecordUseOf after the replicas have caught up. One that has not by the end of ctx has nothing pending or evictable.
+func (n *Node) CurrentRecordUse(ctx context.Context, key []byte) sizing.RecordUse {
+	var current sync.Map
+	var replicas sync.WaitGroup
+	for _, r := range n.replicas.All() {
+		replicas.Go(func() {
+			err := r.Reads.CatchUp(ctx)
+			if err == nil {
+				current.Store(r.Group.ID, true)
+			}
+		})
+	}
+	replicas.Wait()
+	use := n.RecordUseOf(key)
+	for i, g := range use.Groups {
+		if _, caughtUp := current.Load(g.Group); !caughtUp {
+			use.Groups[i] = sizing.GroupUse{Group: g.Group, Committed: g.Committed}
+		}
+	}
+	return use
+}
+
+// quotaShare is the part of a rule's quota in one group.
+type quotaShare struct {
+	rule  int
+	group uint64
+}
+
+// CheckQuotas returns the error with which a quota will refuse some writes, or nil.
+func (n *Node) CheckQuotas(ctx context.Context, c claim.Claim) *op.Error {
+	m := n.cluster.Map()
+	keys := map[quotaShare][][]byte{}
+	for name := range c.Writes {
+		key := []byte(name)
+		share := quotaShare{rule: rulematch.Find(key, m.Rules), group: m.GroupOf(m.SlotOf(key))}
+		if share.rule != rulematch.None && m.Rules[share.rule].MaxBytes != 0 && op.KindOf(key) == op.ValueKind {
+			keys[share] = append(keys[share], key)
+		}
+	}
+	for share := range keys {
+		if err := n.checkQuota(ctx, m, share, keys[share], c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkQuota takes the quota for unused if the node has no current replica of the group.
+func (n *Node) checkQuota(ctx context.Context, m *placement.Map, share quotaShare, keys [][]byte, c claim.Claim) *op.Error {
+	fsm := n.currentState(ctx, share.group)
+	var growth, kept int64
+	for _, key := range keys {
+		w := c.Writes[string(key)]
+		growth += w.Bytes
+		if w.CopyOf != nil {
+			growth += n.currentSize(ctx, m.GroupOf(m.SlotOf(w.CopyOf)), w.CopyOf)
+		}
+		if w.Frees && fsm != nil {
+			growth -= fsm.SizeOf(key)
+		}
+	}
+	if fsm != nil {
+		use := fsm.RuleUse(keys[0])
+		kept = use.Bytes - use.Evictable
+	}
+	r := m.Rules[share.rule]
+	quota := op.QuotaShare(r, m.NumSlots(share.group))
+	if quotas := m.QuotasOf(share.group); quotas != nil {
+		quota = quotas[share.rule]
+	}
+	if growth <= max(c.Overdrawn(quota)-kept, 0) {
+		return nil
+	}
+	return &op.Error{Kind: op.KindOutOfMemory, Message: rulematch.OverQuota(r.Prefix, r.Policy(m.Settings.Policy()), growth, kept, quota)}
+}
+
+// currentState returns nil unless the node has a replica of the group in memory, and that catches up.
+func (n *Node) currentState(ctx context.Context, group uint64) *raftfsm.FSM {
+	r := n.replicas.Serving(group)
+	if r == nil {
+		return nil
+	}
+	if err := r.Reads.CatchUp(ctx); err != nil {
+		return nil
+	}
+	return r.Group.FSM
+}
+
+func (n *Node) currentSize(ctx context.Context, group uint64, key []byte) int64 {
+	fsm := n.currentState(ctx, group)
+	if fsm == nil {
+		return 0
+	}
+	return fsm.SizeOf(key)
+}

@@ -1,0 +1,127 @@
+package resp
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/claim"
+	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/command"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
+)
+
+// An argument may arrive in a file. It is loaded once its whole command is known, or at EXEC. If that needs an eviction, the budget first
+// asks what the commands will store. See docs/decisions/0096-memory-of-nodes.md.
+
+// readCommand returns the next command once it has its memory. The errors are those of wire.Reader.Next.
+func (c *conn) readCommand() ([][]byte, error) {
+	queued := len(c.input.Uploads)
+	args, err := c.input.Next()
+	if err != nil {
+		return nil, err
+	}
+	c.input.complete = args
+	if len(c.input.Uploads) > 0 {
+		err = c.loadUploads(c.server.catalog.Find(args[0]), queued)
+	}
+	if err == nil {
+		err = c.reserveArguments()
+	}
+	c.input.complete = nil
+	return args, err
+}
+
+// loadUploads loads what a command needs now. The first so many uploads belong to queued commands. cmd is nil if it is unknown.
+func (c *conn) loadUploads(cmd *command.Spec, queued int) error {
+	switch {
+	case cmd == nil, c.session.InMulti() && cmd.Has(command.DenyOOM|command.Script) && !c.server.monitors.any():
+		for _, u := range c.input.Uploads[queued:] {
+			c.input.Size -= u.Missing()
+		}
+		return nil
+	case c.session.InMulti() && cmd.Has(command.RunsQueue):
+		return c.loadQueue()
+	}
+	_, err := c.input.LoadUploads(queued)
+	return err
+}
+
+// loadQueue ends the transaction if it fails, as EXEC does.
+func (c *conn) loadQueue() error {
+	added, err := c.input.LoadUploads(0)
+	if err != nil {
+		c.session.Discard()
+		return err
+	}
+	c.session.Account.Keep()
+	c.input.Begin()
+	c.session.GrowQueue(added)
+	return nil
+}
+
+func (c *conn) releaseUnusedUploads() {
+	if len(c.input.Uploads) == 0 {
+		return
+	}
+	if _, aborted := c.session.Queued(); aborted || !c.session.InMulti() {
+		c.input.ReleaseUploads(0)
+	}
+}
+
+// claimOfInput describes the queued commands, and the present one as far as it has arrived.
+func (c *conn) claimOfInput(*stream.Upload) claim.Claim {
+	queued, aborted := c.session.Queued()
+	if aborted {
+		return claim.Claim{Refusal: op.Invalid("transaction", "is discarded because of previous errors")}
+	}
+	estimate := command.Estimate{Rules: c.server.cfg.Cluster.Map().Rules, Measure: c.input.Measure}
+	for _, q := range queued {
+		estimate.Add(q)
+	}
+	if q, known := c.presentRequest(); known {
+		if err := c.checkRights(q); err != nil {
+			return claim.Claim{Refusal: err}
+		}
+		estimate.Add(q)
+	}
+	return estimate.Claim()
+}
+
+// presentRequest returns a copy of the command that is being read, if it has its required arguments.
+func (c *conn) presentRequest() (q command.Request, known bool) {
+	args := c.input.complete
+	if args == nil {
+		args = c.input.Arrived()
+	}
+	if len(args) == 0 {
+		return q, false
+	}
+	cmd := c.server.catalog.Find(args[0])
+	if cmd == nil || len(args) < max(cmd.Arity, -cmd.Arity) {
+		return q, false
+	}
+	q = command.Request{Spec: cmd, Args: slices.Clone(args[1:]), DB: c.session.DB()}
+	q.Enter()
+	return q, true
+}
+
+// checkRights has those checks of admit that depend on the user, and spends nothing of its rate.
+func (c *conn) checkRights(q command.Request) *op.Error {
+	u := c.session.User()
+	why := q.Forbidden(u)
+	if q.Has(command.Script|command.ForScripts) && !u.MayAll() && !u.May(access.Script) {
+		why = wire.NoPermission(access.Script)
+	}
+	if why != "" {
+		c.logDenial("command", q.Name, why)
+		return &op.Error{Kind: op.KindForbidden, Message: strings.TrimPrefix(string(why), "NOPERM ")}
+	}
+	err := q.CheckKeys(u)
+	if err != nil {
+		reason, object := deniedObject(q, u)
+		c.logDenial(reason, object, wire.ErrorOf(err))
+	}
+	return err
+}
