@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 )
 
@@ -223,4 +224,25 @@ func TestRulesChooseDatabases(t *testing.T) {
 	for _, line := range []string{"GET @db3:k", "SORT g BY @db3:*", "GEORADIUS g 1 1 1 km STORE @db3:k", "RR.LOCK @db3:k 10", "RR.FENCED l 1 SET @db3:k v"} {
 		c.wantPrefix(line, "-NOPERM")
 	}
+}
+
+func TestATenantIsToldItsOwnPolicyAndLimit(t *testing.T) {
+	forEachTenancy(t, func(x tenancy) {
+		x.admin.want("CONFIG SET maxmemory-policy noeviction", "+OK")
+		changeAndWait(x.T, x.node, op.SetRule{Rule: rule.Rule{Prefix: string(database.Prefix(x.db)), Evict: "lru", MaxBytes: 2 << 20}})
+		site := x.connect()
+		for line, parts := range map[string][]string{
+			"INFO memory":                 {"maxmemory_policy:allkeys-lru", "maxmemory:2097152", "used_memory:0"},
+			"CONFIG GET maxmemory":        {"2097152"},
+			"CONFIG GET maxmemory-policy": {"allkeys-lru"},
+		} {
+			own := site.do(line)
+			whole := x.admin.do(line)
+			for _, part := range parts {
+				if !strings.Contains(own, part) || strings.Contains(whole, part) {
+					x.Errorf("%s: the tenant gets %q and the administrator %q; want %q only in the first", line, own, whole, part)
+				}
+			}
+		}
+	})
 }

@@ -65,6 +65,10 @@ func (c *Client) settings() map[string]string {
 		all[name] = strconv.FormatInt(own.value, 10)
 	}
 	maps.Copy(all, s.clusterSettings())
+	all["maxmemory-policy"] = c.policy().String()
+	if quota := c.tenantRule().MaxBytes; quota > 0 {
+		all["maxmemory"] = strconv.FormatInt(min(quota, s.Cluster.Map().MaxMemory()), 10)
+	}
 	if !c.Session.User().UsesAllDatabases() {
 		delete(all, placement.ArchiveSetting)
 	}

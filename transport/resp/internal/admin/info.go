@@ -127,6 +127,10 @@ func infoMemory(c *Client) ([]string, error) {
 	resident := int64(m.Sys - m.HeapReleased)
 	allocated := int64(m.HeapAlloc)
 	peak := c.Server.Stats.NoteMemory(used)
+	if own := c.quotaUse(); own.Quota > 0 {
+		used = own.Bytes
+		limit = min(limit, own.Quota)
+	}
 	var clients int64
 	for _, client := range c.Server.Clients() {
 		clients += client.Session.Account.Held()
@@ -141,7 +145,7 @@ func infoMemory(c *Client) ([]string, error) {
 	return append(sizes,
 		fmt.Sprintf("used_memory_peak_perc:%.2f%%", 100*float64(used)/float64(max(peak, 1))),
 		fmt.Sprintf("used_memory_dataset:%d", used),
-		"maxmemory_policy:"+c.Server.Cluster.Map().Settings.Policy().String(),
+		"maxmemory_policy:"+c.policy().String(),
 		fmt.Sprintf("allocator_allocated:%d", allocated),
 		fmt.Sprintf("allocator_active:%d", m.HeapInuse),
 		fmt.Sprintf("allocator_resident:%d", m.HeapSys-m.HeapReleased),
