@@ -108,7 +108,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "seriesovertakes", what: "A write overtakes an earlier read of its key in a pipeline.",
-		edits: []edit{{`if written && last > position {`, `if false && last > position {`}},
+		edits: []edit{{`x.marksOf(u)&inCommit != 0`, `false`}},
 		nets:  []net{{"TestPipelinesAnswerAsOneByOne"}, {"TestABatchHasOneCommit"}},
 	},
 	{
