@@ -23,6 +23,7 @@ const release130 = "e0f8e567"
 // chartChange is an install or upgrade, and its result.
 type chartChange struct {
 	install   bool
+	offline   bool   // Helm cannot see Kubernetes
 	objects   string // entries of a map in YAML
 	values    string // the same
 	has, lack []string
@@ -62,6 +63,14 @@ func chartChanges() map[string]chartChange {
 		"Secrets that exist": {
 			objects: five + ", Secret/ringraft-ca-key: {data: {ca.crt: Q0E=, ca.key: a2V5}}, Secret/ringraft-password: {kind: Secret}", values: generate,
 			has: []string{"ca.crt: Q0E="}, lack: []string{"  ca.key: ", "  password: "},
+		},
+
+		"a sync":                            {offline: true, install: true, values: generate, has: []string{"createSecrets", "ringraft-ca-key"}, lack: []string{"kind: Secret", "operator: NotIn"}},
+		"the first Secrets of a sync":       {offline: true, install: true, values: generate + ", helmTemplate: {createSecrets: true}", has: []string{"  ca.key: ", "  password: "}},
+		"an install that a sync can follow": {install: true, values: "nodes: 3", lack: []string{"operator: NotIn"}},
+		"a sync of an installed release": {
+			offline: true, install: true, values: "helmTemplate: {selectorExcludesWitness: true}, storage: {size: 15Gi}, resources: {limits: {memory: 4Gi}}",
+			has: []string{"operator: NotIn", "storage: 15Gi"},
 		},
 
 		"users without a record": {values: "users: [" + ops + ", {name: shop}]", has: []string{`{"may":"","name":"shop","reads":"","writes":""}`}},
@@ -144,7 +153,11 @@ func copyChart(t *testing.T) string {
 
 func (c chartChange) check(t *testing.T, chart string) {
 	helm := exec.Command("helm", "template", "ringraft", chart, "--values", "-", fmt.Sprintf("--is-upgrade=%t", !c.install))
-	helm.Stdin = strings.NewReader(fmt.Sprintf("{%s, global: {objects: {Service/: {items: []}, %s}}}", c.values, c.objects))
+	objects := "Service/: {items: []}, " + c.objects
+	if c.offline {
+		objects = ""
+	}
+	helm.Stdin = strings.NewReader(fmt.Sprintf("{%s, global: {objects: {%s}}}", c.values, objects))
 	out, err := helm.CombinedOutput()
 	rendered := strings.ReplaceAll(string(out), `\"`, `"`)
 	if (err != nil) != (c.refusal != "") || !strings.Contains(rendered, c.refusal) {

@@ -40,7 +40,7 @@ witness:
 
 certs:
   # The chart makes a CA in the Secret NAME-ca-key, and each pod issues its certificate when it starts.
-  # Clients find ca.crt in the Secret NAME-ca-cert. Do not use it with "helm template", which makes another CA each time.
+  # Clients find ca.crt in the Secret NAME-ca-cert.
   generate: false
   # More DNS names in the certificates of generate and certManager, such as that of a load balancer.
   hosts: []
@@ -57,7 +57,7 @@ insecure: false
 
 # A Secret with the password of the default user, as with requirepass in Redis.
 password:
-  generate: false # the chart makes the Secret if it is missing, by default as NAME-password. Not with "helm template"
+  generate: false # the chart makes the Secret if it is missing, by default as NAME-password
   secret: ""
   key: password
 
@@ -92,8 +92,13 @@ redisCluster:
   ports: 1
 
 storage:
-  size: "" # five times the memory limit; an upgrade keeps what the release has
+  size: "" # five times the memory limit; an upgrade keeps what the release has. Set it for "helm template"
   className: "" # that of the cluster
+
+# What "helm template" and Argo CD cannot see of a release. docs/reference/kubernetes.md has the steps.
+helmTemplate:
+  createSecrets: false # renders new Secrets for certs.generate and password.generate. Never store true: each run makes other ones
+  selectorExcludesWitness: false # true if the selector of the installed StatefulSet has matchExpressions
 
 # Continuous backups. They are off until the cluster gets a location. Removing it changes nothing: none turns them off.
 archive:

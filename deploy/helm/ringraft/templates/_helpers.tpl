@@ -235,6 +235,7 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
   "certs" "secret certManager generate hosts"
   "scaleDown" "enabled timeoutSeconds deleteVolumes"
   "jobs" "resources environment"
+  "helmTemplate" "createSecrets selectorExcludesWitness"
   "service" "type annotations loadBalancerSourceRanges"
   "prometheusRule" "enabled labels"
   "sentinel" "enabled name"

@@ -13,12 +13,18 @@
 {{ include "existing" (list . "v1" "Service" (include "name" .)) }}
 {{- end }}
 
-{{- /* "true" if the selector of the nodes' StatefulSet leaves out the witness. A selector cannot change, so one of chart 1.3 stays. */}}
+{{- /* "true" if a generated Secret that Helm does not find is really missing. Otherwise a new one would replace it. */}}
+{{- define "createsSecrets" -}}
+{{ if or (include "connected" .) (include "section" .Values.helmTemplate | fromJson).createSecrets }}true{{ end }}
+{{- end }}
+
+{{- /* "true" if the selector of the nodes' StatefulSet leaves out the witness. A selector cannot change, so an existing one stays. */}}
 {{- define "nodesExcludeWitness" -}}
 {{- with include "existingNodes" . | fromJson }}
 {{- if (.spec.selector).matchExpressions }}true{{ end }}
 {{- else }}
-{{- include "connected" . }}
+{{- $stated := (include "section" .Values.helmTemplate | fromJson).selectorExcludesWitness }}
+{{- if or $stated (and (include "connected" .) (include "witness" .)) }}true{{ end }}
 {{- end }}
 {{- end }}
 

@@ -4,6 +4,13 @@
 {{- if or .Values.insecure .Values.certs.secret .Values.adminSecret (include "certManager" .) }}
 {{- fail "certs.generate replaces insecure, certs.secret, adminSecret and certs.certManager; remove them" }}
 {{- end }}
+{{- end }}
+{{- $creates := include "createsSecrets" . }}
+{{- if and (not $creates) (or (include "generatesCerts" .) (.Values.password).generate) }}
+# The generated Secrets are left out, because Helm cannot see whether they exist. The pods wait for them.
+# For a new release, render this file once with helmTemplate.createSecrets=true, and pass it to "kubectl create".
+{{- end }}
+{{- if and $creates (include "generatesCerts" .) }}
 {{- $files := (include "existing" (list . "v1" "Secret" (printf "%s-ca-key" $name)) | fromJson).data }}
 {{- if not $files }}
 {{- if ((include "existingNodes" . | fromJson).status).readyReplicas }}
@@ -34,7 +41,7 @@ metadata:
 data:
   ca.crt: {{ get $files "ca.crt" }}
 {{- end }}
-{{- if (.Values.password).generate }}
+{{- if and $creates (.Values.password).generate }}
 {{- $source := (include "passwordSource" . | fromYaml).secretKeyRef }}
 {{- if not (include "existing" (list . "v1" "Secret" $source.name) | fromJson) }}
 ---
