@@ -6,7 +6,31 @@ on:
 permissions:
   contents: write
 jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v5.0.0
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-go@v6.0.0
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2.0.4
+        with:
+          init-shell: none
+      # Root installs the programs that tests call, and creates their network namespaces.
+      - name: Run the tests
+        run: |
+          sudo git config --global --add safe.directory "$PWD"
+          sudo env "PATH=$PATH" CI=true .ci/run
   release:
+    needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     env:

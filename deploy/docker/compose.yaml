@@ -1,9 +1,8 @@
 # Three nodes on one machine, for tests: docker compose -f deploy/docker/compose.yaml up
 # Nothing is encrypted. For more than tests, use certificates: see docs/reference/security.md.
 x-node: &node
-  image: ringraft
   build: {context: ../.., dockerfile: deploy/docker/Dockerfile}
-  restart: on-failure # a removed node exits with 0
+  restart: unless-stopped # on-failure would leave the nodes down after a reboot
   stop_grace_period: 30s
 x-environment: &environment
   RINGRAFT_INIT: n1=n1:7411,n2=n2:7411,n3=n3:7411
@@ -16,10 +15,12 @@ x-environment: &environment
   RINGRAFT_HTTP: 0.0.0.0:7431
   RINGRAFT_ADMIN: 0.0.0.0:7441
   RINGRAFT_HTTP_HOSTS: "*"
+  RINGRAFT_IDLE_IF_REMOVED: "true" # else Docker would restart a removed node again and again
   RINGRAFT_INSECURE: "true"
 services:
   n1:
     <<: *node
+    image: ringraft # only here: builds of one tag collide. The others get this image from the build cache
     environment: {<<: *environment, RINGRAFT_ID: n1, RINGRAFT_ADVERTISE_NATIVE: "n1:7401", RINGRAFT_ADVERTISE_PEER: "n1:7411"}
     ports: ["127.0.0.1:7401:7401", "127.0.0.1:6379:6379", "127.0.0.1:7431:7431", "127.0.0.1:7441:7441"]
     volumes: [n1:/data]
