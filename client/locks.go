@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -96,6 +97,7 @@ func (c *Client) lockInTurn(ctx context.Context, names []string, wait time.Durat
 
 // unlockAfter unlocks locks, even if ctx has ended.
 func unlockAfter(ctx context.Context, locks ...*Lock) error {
+	ctx = origin.With(ctx, nil) // within a node, the client may have left
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
 	defer cancel()
 	return UnlockAll(ctx, locks)

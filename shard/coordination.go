@@ -3,6 +3,7 @@ package shard
 import (
 	"context"
 
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/batch"
@@ -16,8 +17,8 @@ import (
 
 // coordinate runs a transaction over several groups. If the executor of another node has computed it, that node's replicas learn of the
 // commit together with the answer: its next run reads them.
-func (n *Node) coordinate(m *placement.Map, o op.Txn) op.Result {
-	res := n.coordinator.Run(m, o)
+func (n *Node) coordinate(m *placement.Map, o op.Txn, client origin.Origin) op.Result {
+	res := n.coordinator.Run(m, o, client)
 	number := op.ReservationOf(o.Compares)
 	if number == 0 || txn.IsNumberOf(n.cfg.ID, number) {
 		return res

@@ -47,6 +47,14 @@ func (n *Node) Tell(ctx context.Context, node string, message []byte) ([]byte, e
 	return n.peers.Call(ctx, node, append([]byte{byte(peercall.Front)}, message...))
 }
 
+// TellPromptly is Tell for a message with writes of clients. If it arrives late, it fails without effect.
+func (n *Node) TellPromptly(ctx context.Context, node string, message []byte) ([]byte, error) {
+	if n.meta.Load() == nil {
+		return nil, startingError(n.awaited())
+	}
+	return n.peers.CallPromptly(ctx, node, append([]byte{byte(peercall.Front)}, message...))
+}
+
 // OnTold sets who answers the messages of other nodes. It is called by several goroutines at once.
 func (n *Node) OnTold(answer func(from string, message []byte) ([]byte, error)) {
 	n.frontHandler.Store(&answer)

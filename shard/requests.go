@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/internal/forward"
+	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/reads"
 )
 
@@ -76,6 +77,18 @@ const (
 func (n *Node) Leads(group uint64) bool {
 	g := n.replicas.Group(group)
 	return g != nil && g.Raft.Leads()
+}
+
+// Deposed returns when this node learned that another one had taken its leadership of a group without a handover, or the zero time. pending
+// says that it has lost the leadership in that way, and knows no successor yet. Group 0 is the meta group.
+func (n *Node) Deposed(group uint64) (replaced time.Time, pending bool) {
+	if m := n.meta.Load(); group == meta.Group && m != nil {
+		return m.Raft.Deposed()
+	}
+	if g := n.replicas.Group(group); g != nil {
+		return g.Raft.Deposed()
+	}
+	return time.Time{}, false
 }
 
 // BeforeCommit asks for a group commit, and calls write right before it. The writes that it starts are part of that commit. write must not

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/forward"
@@ -143,7 +144,7 @@ func (n *Node) serveTxn(m *placement.Map, o op.Txn, reply op.Replier) {
 			return
 		}
 	}
-	if !n.txns.Start(func() { reply.Reply(n.coordinate(m, o)) }) {
+	if !n.txns.Start(func() { reply.Reply(n.coordinate(m, o, origin.OfReplier(reply))) }) {
 		reply.Reply(op.Fail(op.Unavailable("%d transactions are in progress, the limit, or the node is stopping", maxTxns)))
 	}
 }

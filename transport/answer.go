@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/usage"
 	"github.com/ringraft/ringraft/op"
@@ -34,6 +35,9 @@ func (a *answer) Reply(res op.Result) {
 	}
 	a.conn.reply(a, &res)
 }
+
+// Check lets the coordinator of a transaction ask its origin.
+func (a *answer) Check(attempt origin.Attempt) origin.Verdict { return a.conn.origin.Check(attempt) }
 
 // Left reports whether the connection has ended.
 func (a *answer) Left() bool {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/usage"
@@ -28,6 +29,7 @@ type serverConn struct {
 	server   *Server
 	cfg      *ServerConfig
 	conn     *stream.Socket
+	origin   *origin.Conn
 	log      *slog.Logger
 	reserved bool           // its place is for administrators
 	frames   frameReader    // the reader's
@@ -69,13 +71,14 @@ func newServerConn(s *Server, conn net.Conn) *serverConn {
 		requests: rand.IntN(usage.Measured), // so that short connections are measured, too
 		samples:  cfg.Requests.Samples(),
 	}
+	c.origin = origin.NewConn(c.conn)
 	c.writer = stream.NewBurstWriter(c.conn, cfg.WriteTimeout, c.take)
 	c.ready.L = &c.mu
 	c.account = cfg.Memory.Open(c.evict)
 	c.writer.Account = c.account
 	part := budget.Part{Account: c.account}
 	c.memory, c.out = part, stream.Outbox{Memory: part, Pieces: &s.pieces}
-	c.frames = frameReader{stream.Reader{Src: c.conn, Arm: c.arm, Memory: part, Claim: c.claimOf}, kindRequest, kindRequest}
+	c.frames = frameReader{stream.Reader{Src: c.origin, Arm: c.arm, Memory: part, Claim: c.claimOf}, kindRequest, kindRequest}
 	if looker, ok := cfg.Handler.(op.Looker); ok {
 		c.lookups = newLookups(looker, s.usage[op.CodeGet], cfg.Requests, &c.samples.Reads)
 		c.lookups.account = c.account
@@ -221,6 +224,10 @@ func (c *serverConn) serve(f frame) {
 		a.Reply(op.Fail(op.Unavailable("%d requests of this connection wait already, the limit", maxParked)))
 		return
 	}
+	if !op.Has(req.Op, op.ReadOnly) && c.origin.Check(origin.Attempt{}).Refuses() {
+		a.Reply(op.Fail(origin.Abandoned.Err()))
+		return
+	}
 	c.cfg.Handler.Serve(req, a)
 }
 
@@ -267,6 +274,9 @@ func badRequest(err error) *op.Error {
 
 // arm sets the deadline of the next read, and sends what is to be read before it.
 func (c *serverConn) arm(started bool) error {
+	if !started && c.speaks {
+		c.origin.NoteAnswered()
+	}
 	unsent, err := c.pause(started)
 	if unsent {
 		c.writer.Flush()

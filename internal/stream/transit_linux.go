@@ -3,6 +3,7 @@ package stream
 import (
 	"net"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -43,4 +44,22 @@ func control(conn net.Conn, f func(fd uintptr)) error {
 		return err
 	}
 	return raw.Control(f)
+}
+
+func trafficOf(fd uintptr) (t Traffic, known bool) {
+	info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return t, false
+	}
+	t = Traffic{
+		Ended:     info.State != unix.BPF_TCP_ESTABLISHED,
+		Received:  time.Duration(info.Last_data_recv) * time.Millisecond,
+		Sent:      time.Duration(info.Last_data_sent) * time.Millisecond,
+		RoundTrip: time.Duration(info.Rtt) * time.Microsecond,
+		Segments:  info.Data_segs_in,
+	}
+	if info.State == unix.BPF_TCP_CLOSE_WAIT {
+		t.End = time.Duration(info.Last_ack_recv) * time.Millisecond
+	}
+	return t, true
 }

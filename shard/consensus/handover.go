@@ -53,7 +53,12 @@ func (l *leadership) handOver(ctx context.Context, node string) error {
 		return fmt.Errorf("a handover of group %d to %s was already tried in the last %v", l.group, to.ID, handOverPause)
 	}
 	failed, err := tasks.Await(ctx, &l.calls, func() error {
-		return l.raft.LeadershipTransferToServer(to.ID, to.Address).Error()
+		l.deposition.yielded.Store(term)
+		err := l.raft.LeadershipTransferToServer(to.ID, to.Address).Error()
+		if err != nil && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+			l.deposition.yielded.Store(0)
+		}
+		return err
 	})
 	return errors.Join(failed, err)
 }

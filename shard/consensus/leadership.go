@@ -26,6 +26,8 @@ type leadership struct {
 	leaderCtx atomic.Pointer[leaderContext] // never nil; watch ends and replaces it after each change
 	changing  atomic.Int32                  // 1 while a change of the members is not committed, otherwise 0
 
+	deposition deposition
+
 	mu             sync.Mutex
 	since          time.Time                  // when the leader became ready; it is set before ready
 	handed         map[raft.ServerID]handover // the last handover to each replica
@@ -76,6 +78,9 @@ func (l *leadership) watch() {
 			if was != 0 {
 				l.log.Info("this node no longer leads the group", "term", was)
 			}
+			if leader := l.leader(); leader != "" && leader != l.node {
+				l.deposition.noteOtherLeader()
+			}
 		case l.ready.Load() != term:
 			l.takeOver(term)
 		}
@@ -121,6 +126,7 @@ func (l *leadership) takeOver(term uint64) {
 	l.mu.Lock()
 	l.since = time.Now()
 	l.mu.Unlock()
+	l.deposition.led.Store(term)
 	l.ready.Store(term)
 	l.announcer.committed(entryID{first, term})
 	l.log.Info("this node leads the group", "term", term)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 )
@@ -26,6 +27,9 @@ type call struct {
 	numbered   bool // it needs a number in a session
 	walk       walk
 	reply      op.Replier // gets the result if the call was started, see Start; otherwise nil
+
+	origin    origin.Origin  // of a client's write, or nil
+	withdrawn origin.Verdict // why the write was withdrawn, if it was
 
 	// table is the cluster map, group and node the target of this attempt.
 	table *table
@@ -113,6 +117,7 @@ func (a *call) free() {
 func (a *call) run(ctx context.Context) (res op.Result) {
 	a.now = time.Now()
 	a.end = a.limit(ctx, a.now)
+	a.origin = a.originIn(ctx)
 	a.hasLongLimit = a.caller.inside == nil && a.end.Sub(a.now) > usualLimit
 	for !a.attempt(ctx, &res) {
 	}
@@ -142,6 +147,9 @@ func (a *call) attempt(ctx context.Context, res *op.Result) (over bool) {
 	if a.node == nil {
 		return a.wait(ctx, op.AskLater, res)
 	}
+	if verdict := a.verdictFor(a.node); verdict != origin.Proceed {
+		return a.holdBack(ctx, verdict, res)
+	}
 	var broken error
 	if a.caller.cfg.Trace == nil {
 		broken = a.send(ctx, res)
@@ -163,6 +171,7 @@ func (a *call) take(ctx context.Context, res *op.Result, broken error) (over boo
 	next := a.judge(res, broken)
 	if next == op.AskNobody {
 		a.accept(res, broken)
+		a.reportWithdrawal(res)
 		return true
 	}
 	a.learn(ctx, res.Err, broken)

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -104,7 +105,7 @@ func (c *Caller) abort(ctx context.Context, id []byte, home uint16, within time.
 	if within <= 0 {
 		return op.Result{Number: int64(op.Undecided)}
 	}
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(origin.With(ctx, nil), within)
 	defer cancel()
 	return c.do(ctx, op.AbortTxn{ID: id, Home: home}, Options{Seen: seen})
 }

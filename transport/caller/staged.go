@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -31,14 +32,18 @@ func (c *Caller) doStaged(ctx context.Context, o op.Write, opts Options) op.Resu
 	if err != nil {
 		return op.Fail(err)
 	}
-	if err := c.storePieces(ctx, pieces); err != nil {
-		c.removePieces(ctx, pieces)
+	own := origin.With(ctx, nil) // pieces overtake nothing
+	if err := c.storePieces(own, pieces); err != nil {
+		c.removePieces(own, pieces)
 		if err.Is(op.ErrUnknownOutcome) { // pieces alone have no effect
 			err = op.Unavailable("%v", err)
 		}
 		return op.Fail(err)
 	}
 	outer := c.do(ctx, last, opts)
+	if origin.Refused(outer.Err) {
+		c.removePieces(own, pieces)
+	}
 	if outer.Err != nil {
 		return outer
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -25,11 +26,16 @@ func (c *Caller) Start(o op.Op, opts Options, reply op.Replier) {
 	}
 	a := c.call(o, opts)
 	a.begin(reply)
+	a.origin = origin.OfReplier(reply)
 	if !a.ready() {
 		a.continueAsync(op.Unavailable("too many requests are in progress; the limit is %d", maxStarted), (*call).attempt)
 		return
 	}
 	a.node = a.walk.next(a.group)
+	if verdict := a.verdictFor(c.inside.here); verdict.Refuses() {
+		a.finish(op.Fail(verdict.Err()))
+		return
+	}
 	a.complete()
 	c.inside.Answer(a.req, a)
 }
@@ -81,7 +87,7 @@ func (a *call) Reply(res op.Result) {
 // call belongs to Reply.
 func (a *call) bundle(leader string) bool {
 	first, named := a.node, a.table.nodes[leader]
-	if named == nil || named == first {
+	if named == nil || named == first || a.verdictFor(named) != origin.Proceed {
 		return false
 	}
 	a.node, a.made = named, 2
@@ -106,7 +112,7 @@ func (a *call) bundleLost(why *op.Error) {
 // many such goroutines, or if the caller is closed, refusal is the answer.
 func (a *call) continueAsync(refusal *op.Error, begin func(*call, context.Context, *op.Result) (over bool)) {
 	started := a.caller.inside.started.Start(func() {
-		ctx, cancel := context.WithDeadline(a.caller.ctx, a.end)
+		ctx, cancel := context.WithDeadline(origin.With(a.caller.ctx, a.origin), a.end)
 		defer cancel()
 		var res op.Result
 		for over := begin(a, ctx, &res); !over; {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/sys/pace"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
@@ -173,7 +174,7 @@ func (n sibling) lost() bool {
 type localNode struct{ sibling }
 
 func (n *localNode) ask(ctx context.Context, _ time.Time, a *call) (op.Result, error) {
-	answer := &localAnswer{hold: a.opts.Hold, encoded: make(chan []byte, 1)}
+	answer := &localAnswer{hold: a.opts.Hold, origin: a.origin, encoded: make(chan []byte, 1)}
 	n.host.Answer(a.req, answer)
 	var encoded []byte
 	select {
@@ -202,6 +203,7 @@ func unanswered(a *call, node string, cause error) *op.Error {
 // localAnswer encodes an answer of the host at once, since it must not keep the answer's memory.
 type localAnswer struct {
 	hold    func(bytes int) bool // see Options
+	origin  origin.Origin
 	encoded chan []byte
 
 	mu   sync.Mutex
@@ -221,6 +223,9 @@ func (l *localAnswer) Reply(res op.Result) {
 	size += 64 * (1 + len(res.Items)) // an estimate: growing step by step would copy large answers several times
 	l.encoded <- res.AppendTo(make([]byte, 0, size))
 }
+
+// Check lets the coordinator of a transaction ask its origin.
+func (l *localAnswer) Check(a origin.Attempt) origin.Verdict { return origin.Check(l.origin, a) }
 
 func (l *localAnswer) Left() bool {
 	l.mu.Lock()

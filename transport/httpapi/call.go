@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -187,7 +188,7 @@ func (c *call) serveInCluster() (answer, *problem) {
 	}
 	defer func() { <-c.place }()
 	var cancel context.CancelFunc
-	c.ctx, cancel = context.WithTimeout(c.request.Context(), limit)
+	c.ctx, cancel = context.WithTimeout(origin.With(c.request.Context(), c.client.origin), limit)
 	if c.reads.Level == op.Available {
 		c.ctx, c.stale = caller.TrackStale(c.ctx)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
 )
@@ -48,6 +49,7 @@ type clientKey struct{}
 // depends on the stage.
 type client struct {
 	net.Conn
+	origin  *origin.Conn
 	account *budget.Account
 	over    chan struct{}  // closed by end
 	held    budget.Part    // by the request, for the goroutine that serves it
@@ -67,6 +69,7 @@ type client struct {
 
 func newClient(conn net.Conn, memory *budget.Budget, samples reqlog.Samples) *client {
 	c := &client{Conn: conn, over: make(chan struct{}), since: time.Now(), samples: samples}
+	c.origin = origin.NewConn(stream.NewSocket(conn))
 	c.account = memory.Open(c.end)
 	c.account.Watch(c.activity)
 	c.account.Add(clientCost)
@@ -79,6 +82,9 @@ func (c *client) enter(s stage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stage, c.since = s, time.Now()
+	if s == idle {
+		c.origin.NoteAnswered()
+	}
 	if s == answering && c.account.Ended() {
 		c.last = true
 		_ = c.SetWriteDeadline(c.since.Add(stream.LingerTimeout))
@@ -88,7 +94,7 @@ func (c *client) enter(s stage) {
 // Read counts the memory of a request's headers while they arrive, and refuses headers that are too
 // long.
 func (c *client) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
+	n, err := c.origin.Read(p)
 	c.account.Progress(n)
 	c.counting.Lock()
 	defer c.counting.Unlock()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/transport/resp/internal/admin"
@@ -39,6 +40,7 @@ type conn struct {
 	server *Server
 	port   *port
 	socket *stream.Socket
+	origin *origin.Conn
 	log    *slog.Logger
 	ctx    context.Context // ends with the connection
 	stop   context.CancelFunc
@@ -72,7 +74,8 @@ func newConn(p *port, accepted net.Conn) *conn {
 	keepAlive(accepted)
 	c := &conn{server: s, port: p, socket: stream.NewSocket(accepted), samples: s.cfg.Requests.Samples()}
 	c.log = s.cfg.Logger.With("remote", accepted.RemoteAddr(), "conn", id)
-	c.ctx, c.stop = context.WithCancel(s.ctx)
+	c.origin = origin.NewConn(c.socket)
+	c.ctx, c.stop = context.WithCancel(origin.With(s.ctx, c.originOfWrites()))
 
 	account := s.cfg.Memory.Open(c.evict)
 	limit := session.NewTimeLimit(c.ctx, s.cfg.CommandTimeout, c.closeIfGone)
@@ -99,6 +102,19 @@ func newConn(p *port, accepted net.Conn) *conn {
 	account.Watch(c.activity)
 	account.Add(connCost) // from now on it may be closed to free memory
 	return c
+}
+
+// originOfWrites adds the node's role to the origin, if the port's clients follow the master.
+func (c *conn) originOfWrites() origin.Origin {
+	cfg := &c.server.cfg
+	roles, hasRoles := cfg.Node.(origin.Roles)
+	switch {
+	case hasRoles && c.port.defaults.ClusterPort:
+		return origin.ClusterClient{Conn: c.origin, Roles: roles}
+	case hasRoles && c.server.isSentinel():
+		return origin.SentinelClient{Conn: c.origin, Roles: roles}
+	}
+	return c.origin
 }
 
 // keepAlive ends the connection after three checks without an answer.
@@ -210,6 +226,7 @@ func (c *conn) Drain() {
 
 // GiveUp stops the running command, and ends the connection after the replies that are ready.
 func (c *conn) GiveUp() {
+	c.origin.NoteDisconnected()
 	c.replies.Seal()
 	c.stop()
 	c.Drain()
@@ -223,12 +240,17 @@ func (c *conn) Close() {
 }
 
 // closeIfGone closes the connection if the client has left. It cannot tell that from a client that has closed only its own direction.
-// As in Redis, the commands behind a blocked one are dropped.
+// As in Redis, the commands behind a blocked one are dropped. The writes of a client that has closed at once are not.
 func (c *conn) closeIfGone() {
 	blocked := c.session.Blocked.Load() != nil
-	if c.socket.HungUp() || blocked && c.socket.Ending() {
+	gone := c.socket.HungUp() || blocked && c.socket.Ending()
+	if gone && !c.owesWrites() {
 		c.Close()
 	}
+}
+
+func (c *conn) owesWrites() bool {
+	return c.replies.Writing() && !c.session.Time.Waits() && c.origin.Check(origin.Attempt{}) == origin.Proceed
 }
 
 func (c *conn) activity() budget.Activity {

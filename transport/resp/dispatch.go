@@ -187,10 +187,6 @@ func (c *conn) admit(q command.Request, args [][]byte) error {
 		}
 		return err
 	}
-	if c.isAbandoned(&q) {
-		c.session.Closing = true
-		return errAbandoned
-	}
 	if err := c.server.checkReplicas(q); err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func (in *input) init(c *conn) {
 	in.active = c.session.Since
 	in.drained = make(chan struct{})
 	in.Reader.Reader = stream.Reader{
-		Src: c.server.stats.CountInput(c.socket), Arm: in.beforeWait, Waiting: in.batchContinues, Memory: budget.Part{Account: c.session.Account},
+		Src: c.server.stats.CountInput(c.origin), Arm: in.beforeWait, Waiting: in.batchContinues, Memory: budget.Part{Account: c.session.Account},
 		Claim: c.claimOfInput,
 	}
 }
@@ -114,6 +114,7 @@ func (in *input) sendAndWait(started bool) error {
 	if started {
 		return in.limitWait(in.conn.server.cfg.RequestTimeout)
 	}
+	in.conn.origin.NoteIdle()
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.draining {

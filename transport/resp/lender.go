@@ -178,6 +178,9 @@ func (l *lender) read(p []byte) int {
 	l.conn.server.stats.Input.Add(int64(n))
 	l.reads++
 	l.lastRead = time.Now()
+	if n > 0 {
+		l.conn.origin.NoteRead(l.lastRead)
+	}
 	return n
 }
 

@@ -90,7 +90,7 @@ func (c *conn) awaitPause() (open bool) {
 	if ended == nil {
 		return true
 	}
-	_, stopChecks := c.session.Time.Within(command.ForEver) // closes the connection if the client leaves
+	_, stopChecks := c.session.Time.ForWait(command.ForEver) // closes the connection if the client leaves
 	defer stopChecks()
 	select {
 	case <-ended:

@@ -197,7 +197,7 @@ func awaitReplicas(c *conn, wanted int64, timeoutArg []byte) (int64, error) {
 	if inTransaction || wanted <= int64(copies.Acknowledging()) {
 		return int64(copies.Await(c.ctx, 0, c.session.Options.Seen.Newest)), nil
 	}
-	ctx, cancel := c.session.Time.Within(timeout)
+	ctx, cancel := c.session.Time.ForWait(timeout)
 	defer cancel()
 	ctx, dismiss := context.WithCancel(ctx)
 	defer dismiss()

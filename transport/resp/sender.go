@@ -24,6 +24,7 @@ func (s sender) Monitored() bool                { return s.conn.server.monitors.
 func (s sender) Pool() *script.Pool             { return s.conn.server.scripts.Pool() }
 func (s sender) AwaitPause()                    { s.conn.awaitPause() }
 func (s sender) Wake()                          { s.conn.lender.loan.Wake() }
+func (s sender) StepEnded()                     { s.conn.origin.NoteAnswered() }
 
 func (s sender) Address() string { return s.conn.admin.Address() }
 func (s sender) Ending() bool    { return s.conn.socket.Ending() }
@@ -32,6 +33,10 @@ func (s sender) Close()          { s.conn.Close() }
 
 func (s sender) RouteBlocked(key []byte) (changed <-chan struct{}, err error) {
 	return s.conn.router.routeBlocked(key)
+}
+
+func (s sender) Redirect(key []byte) error {
+	return s.conn.port.view().Redirect(command.SlotOfKey(key), false)
 }
 
 func (s sender) Serve(q command.Request, r *wire.Reply) error {

@@ -51,7 +51,7 @@ func (c taggedClient) want(reply, commands string) {
 func (c *scaleCluster) onJob(do func()) {
 	const callFront = 25
 	c.Lag.Store(new(func(request []byte) {
-		if bytes.HasPrefix(request, []byte{callFront, 'j'}) {
+		if kindOfCall(request) == callFront && bytes.HasPrefix(request[1:], []byte{'j'}) {
 			do()
 		}
 	}))

@@ -31,6 +31,16 @@ const (
 	callLease   = 14
 )
 
+// callTimed contains another call, whose kind is in the ninth byte from the end.
+const callTimed = 60
+
+func kindOfCall(request []byte) int {
+	if request[0] == callTimed {
+		return int(request[len(request)-9])
+	}
+	return int(request[0])
+}
+
 // farCluster is a cluster whose nodes are farRoundTrip apart.
 type farCluster struct {
 	*simcluster.Cluster
@@ -58,7 +68,7 @@ func spaceOut(sim *simcluster.Cluster) *farCluster {
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.calls = append(c.calls, int(request[0]))
+		c.calls = append(c.calls, kindOfCall(request))
 	}))
 	return c
 }

@@ -97,7 +97,7 @@ func (f *Forwarder) exchangeBatch(to destination, b *writeBatch) ([][]byte, *op.
 	node := to.node
 	ctx, cancel := f.WhileLeading(f.Context, node, to.group, time.Now().Add(timing.SilentNode))
 	defer cancel()
-	answer, err := f.Peers.Call(ctx, node, b.call)
+	answer, err := f.Peers.CallPromptly(ctx, node, b.call)
 	if err != nil {
 		failed := peercall.NoAnswerError(op.KindUnknown, node, err)
 		failed.Cause = context.Cause(ctx)

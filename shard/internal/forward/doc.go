@@ -9,6 +9,7 @@
 // # Invariants
 //
 //   - A forwarded request is never forwarded again.
+//   - A client's write is refused if it arrives late, see peercall.Client.CallPromptly.
 //   - A write without an answer has an unknown outcome, unless it was certainly not delivered.
 //   - At most [MaxCalls] calls are served at once. Reads that wait for a change have a bound of their own.
 //

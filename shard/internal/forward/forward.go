@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -51,7 +52,11 @@ func (f *Forwarder) Forward(ctx context.Context, node string, req op.Request) op
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout(req))
 	defer cancel()
 	f.Sent.Add(RequestsIn(req.Op))
-	b, err := f.Peers.Call(ctx, node, req.AppendTo([]byte{byte(peercall.Serve)}))
+	call := f.Peers.Call
+	if !op.Has(req.Op, op.ReadOnly) && origin.Of(ctx) != nil {
+		call = f.Peers.CallPromptly
+	}
+	b, err := call(ctx, node, req.AppendTo([]byte{byte(peercall.Serve)}))
 	if err != nil {
 		return op.Fail(peercall.NoAnswerError(lostKind(req), node, err))
 	}

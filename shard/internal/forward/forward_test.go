@@ -108,7 +108,11 @@ type batchPeers struct {
 }
 
 func (p *batchPeers) Call(ctx context.Context, _ string, request []byte) ([]byte, error) {
-	writes, err := peercall.SplitParts(request[1:])
+	_, batch, err := peercall.OpenTimed(request[1:], 0)
+	if err != nil {
+		return nil, err
+	}
+	writes, err := peercall.SplitParts(batch)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +121,7 @@ func (p *batchPeers) Call(ctx context.Context, _ string, request []byte) ([]byte
 
 func forwarderOver(t *testing.T, network peercall.Network) *Forwarder {
 	m := &placement.Map{FeatureLevel: op.Bundles}
-	peers := peercall.New(peercall.Config{})
+	peers := peercall.New(peercall.Config{Clock: func() int64 { return 0 }})
 	peers.Connect(network)
 	return New(Config{
 		Context: t.Context(), Peers: peers, Background: new(tasks.Group),

@@ -23,13 +23,15 @@ type Network interface {
 // Config has the dependencies of [New].
 type Config struct {
 	Self   string
+	Clock  func() int64                                                           // the cluster time in ms
 	Handle func(ctx context.Context, from Sender, request []byte) ([]byte, error) // answers the node's calls to itself
 }
 
 // Client calls other nodes. Any goroutine may use it.
 type Client struct {
-	Network // nil before the node starts, and fixed afterwards
-	cfg     Config
+	Network   // nil before the node starts, and fixed afterwards
+	cfg       Config
+	deadlines deadlines
 }
 
 // New returns a client without a network. The network needs the node, so it is created later.

@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -56,9 +57,10 @@ func New(ctx context.Context, cfg Config) *Coordinator {
 	return c
 }
 
-// Run divides a transaction among the groups of m, and returns its outcome.
-func (c *Coordinator) Run(m *placement.Map, o op.Txn) op.Result {
+// Run divides a transaction among the groups of m, and returns its outcome. client may be nil.
+func (c *Coordinator) Run(m *placement.Map, o op.Txn, client origin.Origin) op.Result {
 	t := c.begin(m, o)
+	t.client = client
 	res, delegated := t.delegate(c.ctx, c.cfg.Followers, o)
 	if delegated {
 		return res

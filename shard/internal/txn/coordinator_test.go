@@ -99,7 +99,7 @@ func TestStepsOfATransaction(t *testing.T) {
 			}
 			c := New(t.Context(), Config{Self: "n1", Clock: func() int64 { return 1 }, Map: func() *placement.Map { return m }, Do: do, Work: new(tasks.Group), Local: noLeaders{}})
 			defer c.Close()
-			got := c.Run(m, o)
+			got := c.Run(m, o, nil)
 			synctest.Wait()
 			if got.Unmet != tc.want.Unmet || kindOf(got) != kindOf(tc.want) || len(left) > 0 {
 				t.Errorf("%s: got %+v with %d steps left, want %+v", name, got, len(left), tc.want)
@@ -131,7 +131,7 @@ func TestTheReplyWaitsForAPartWithoutATicket(t *testing.T) {
 			}
 			c := New(t.Context(), Config{Self: "n1", Clock: func() int64 { return 1 }, Map: func() *placement.Map { return m }, Do: do, Work: new(tasks.Group), Local: noLeaders{}})
 			defer c.Close()
-			if res := c.Run(m, o); res.Err != nil || finished.Load() != wantFinished {
+			if res := c.Run(m, o, nil); res.Err != nil || finished.Load() != wantFinished {
 				t.Errorf("%d tickets: error %v, finished before the reply: %v, want %v", tickets, res.Err, finished.Load(), wantFinished)
 			}
 			time.Sleep(time.Second)
@@ -169,7 +169,7 @@ func TestAFollowerFinishesButDoesNotEndWhatItsLeaderHasCommitted(t *testing.T) {
 				Followers: failingLeader{answer},
 			})
 			defer c.Close()
-			res := c.Run(m, o)
+			res := c.Run(m, o, nil)
 			synctest.Wait()
 			if got := strings.Join(steps, ", "); res.Err != nil || got != want {
 				t.Errorf("error %v after the steps %q, want %q", res.Err, got, want)

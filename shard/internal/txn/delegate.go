@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
 )
@@ -28,7 +29,10 @@ func (t *transaction) delegate(ctx context.Context, followers Followers, o op.Tx
 	for _, p := range t.others {
 		groups = append(groups, p.group)
 	}
-	res, delegated = followers.Forward(ctx, groups, o)
+	if origin.Check(t.client, origin.Attempt{Forwarded: true, Group: t.home.group}) != origin.Proceed {
+		return res, false
+	}
+	res, delegated = followers.Forward(origin.With(ctx, t.client), groups, o)
 	switch {
 	case !delegated:
 	case res.Err.Is(op.ErrUnknownOutcome):

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -39,7 +40,8 @@ type transaction struct {
 	// acknowledged is nil if the answer waits for Finish.
 	acknowledged *acknowledged
 
-	self string // this node
+	self   string        // this node
+	client origin.Origin // must still want the commit; nil: it is not asked
 	// reserved is set if an executor has computed the transaction. It gets one attempt, whose number is that of the reservation.
 	reserved bool
 	extra    time.Duration // for each step of a large transaction
@@ -193,7 +195,7 @@ func (t *transaction) decide(ctx context.Context) op.Result {
 		commit.Participants = append(commit.Participants, p.slot)
 		commit.Payload += int64((&op.Result{Results: p.results}).Payload())
 	}
-	refusal := t.do(ctx, stepTimeout, t.home, commit)
+	refusal := t.do(origin.With(ctx, t.client), stepTimeout, t.home, commit)
 	refused := refusal.Err != nil || refusal.Unmet
 	if refused && !t.home.doubted {
 		return refusal

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -66,20 +67,35 @@ func (b *batch) outage() *op.Error {
 	return b.lost
 }
 
-// gather adds new jobs, and ends those whose time is over. It reports whether any are left.
+// gather adds new jobs, and ends those that must not run any more. It reports whether any are left.
 func (b *batch) gather() bool {
 	if b.shared() {
 		b.more()
 	}
 	b.jobs = slices.DeleteFunc(b.jobs, func(j *Job) bool {
-		if j.ctx.Err() == nil {
+		err := b.whyOver(j)
+		if err == nil {
 			return false
 		}
 		j.done = j.Units
-		b.release(j, over, cmp.Or(b.lost, j.err, errQueue()))
+		b.release(j, over, err)
 		return true
 	})
 	return len(b.jobs) > 0
+}
+
+// whyOver returns the outcome of a job that must not run, or nil. One whose client has given up would spoil a shared commit.
+func (b *batch) whyOver(j *Job) *op.Error {
+	if j.ctx.Err() != nil {
+		return cmp.Or(b.lost, j.err, errQueue())
+	}
+	if len(b.jobs) == 1 {
+		return nil
+	}
+	if verdict := origin.Check(origin.Of(j.whole), origin.Attempt{}); verdict.Refuses() {
+		return verdict.Err()
+	}
+	return nil
 }
 
 // leave sends the first n jobs to their next step.
@@ -129,6 +145,10 @@ func (b *batch) attempt(try int) (settled bool) {
 			b.learnTiming(t, time.Since(begun))
 		}
 		return false
+	case origin.Refused(res.Err) && n > 1:
+		b.leave(n, alone, nil)
+		return true
+	case origin.Refused(res.Err):
 	case res.Err.NoMajority():
 		if n > 1 { // the others may not need that group
 			b.leave(n, alone, nil)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -53,6 +54,9 @@ func (b *batch) commitChanges(t *Tx, txn op.Txn, logged []Message, r *reservatio
 	}
 	for _, j := range jobs {
 		c.clients = append(c.clients, j.Seen)
+		if len(txn.Then) > 0 {
+			c.origins = append(c.origins, origin.Of(j.whole))
+		}
 	}
 	optional := first.MayBeStale && len(txn.Then) == 0
 	if optional {
@@ -80,12 +84,13 @@ type commit struct {
 	placed   *placement.Map // of the run
 	groups   []uint64
 	clients  []*caller.Seen
+	origins  origin.Shared
 	timeout  time.Duration
 	notAfter time.Time // see fenceTime; zero: no limit
 }
 
 func (c commit) send(txn op.Txn) op.Result {
-	ctx, cancel := context.WithTimeout(c.ctx, c.timeout)
+	ctx, cancel := context.WithTimeout(origin.With(c.ctx, c.origins), c.timeout)
 	defer cancel()
 	if !c.notAfter.IsZero() && time.Now().After(c.notAfter) {
 		return op.Fail(errOverdue())

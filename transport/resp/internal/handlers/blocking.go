@@ -169,7 +169,7 @@ func (b *blockedCommand) sleep() error {
 	s := b.client.session
 	s.Blocked.Store(b.waiter)
 	defer s.Blocked.Store(nil)
-	ctx, cancel := s.Time.Within(time.Until(b.deadline))
+	ctx, cancel := s.Time.ForWait(time.Until(b.deadline))
 	defer cancel()
 	for {
 		leadersChanged, moved := b.client.connection.RouteBlocked(b.keys[0])

@@ -64,7 +64,7 @@ func Lock(c *Client, q command.Request, r *wire.Reply) error {
 			return wire.ErrSyntax
 		}
 	}
-	ctx, cancel := c.session.Time.Within(c.server.cfg.CommandTimeout + wait)
+	ctx, cancel := c.session.Time.ForWait(c.server.cfg.CommandTimeout + wait)
 	defer cancel()
 	mayBlock := c.failover.MayBlock()
 	if wait > 0 {

@@ -48,6 +48,7 @@
 //   - No reply and no message leaves before the writes in front of it are committed.
 //   - A unit runs again only if its last attempt has certainly had no effect.
 //   - No write runs behind one that a start, an outage or overload has dropped (halt.go).
+//   - No write or message runs after its client has given up (late.go).
 //   - At the cluster port, order and halts apply within each group (groups.go).
 //   - Each way passes conn.admitCommand in package resp, and counts its commands by stats.Counters.Count.
 //   - No step begins while CLIENT PAUSE holds one of the pending units (pause.go).

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -33,6 +34,11 @@ type Network interface {
 
 // forwardCounter is a Network with metrics.
 type forwardCounter interface{ CountForwarded(requests int) }
+
+// promptNetwork is a Network that refuses late messages. shard.Node documents the method.
+type promptNetwork interface {
+	TellPromptly(ctx context.Context, node string, message []byte) ([]byte, error)
+}
 
 // Forwarder sends the jobs of a node to leaders, and finds out their outcomes. All exported fields are required.
 type Forwarder struct {
@@ -83,7 +89,7 @@ func (f *Forwarder) nextReceipt(r exec.Receipt, slot uint16) exec.Receipt {
 
 func (f *Forwarder) call(ctx context.Context, job *forwardedJob, slot uint16) (answer jobAnswer) {
 	host := f.hostOf(slot)
-	if host == "" {
+	if host == "" || origin.Check(origin.Of(ctx), origin.Attempt{Forwarded: true, Group: job.Group}) != origin.Proceed {
 		return answer
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -99,7 +105,11 @@ func (f *Forwarder) call(ctx context.Context, job *forwardedJob, slot uint16) (a
 	if counter, counts := f.Network.(forwardCounter); counts {
 		counter.CountForwarded(len(job.Units))
 	}
-	encoded, err := f.Network.Tell(ctx, host, append([]byte{JobMark}, op.EncodeDetail(job)...))
+	tell := f.Network.Tell
+	if network, hasDeadlines := f.Network.(promptNetwork); hasDeadlines {
+		tell = network.TellPromptly
+	}
+	encoded, err := tell(ctx, host, append([]byte{JobMark}, op.EncodeDetail(job)...))
 	if err == nil {
 		err = op.DecodeDetail(encoded, &answer)
 	}

@@ -146,6 +146,8 @@ func (c *testConn) NewReply(proto int) wire.Reply                 { return c.Pip
 func (c *testConn) AwaitPause()                                   {}
 func (c *testConn) ServesReads([]byte) bool                       { return true }
 func (c *testConn) Admits(*command.Spec) bool                     { return true }
+func (c *testConn) StepEnded()                                    {}
+func (c *testConn) Redirect([]byte) error                         { return nil }
 func (c *testConn) Wake()                                         {}
 func (c *testConn) WillRead(command.Request)                      {}
 func (c *testConn) Receivers(context.Context, bool, []byte) int64 { return 0 }

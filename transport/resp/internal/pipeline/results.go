@@ -16,6 +16,7 @@ import (
 // endStep queues the replies up to the first unit that has none.
 func (p *Pipeline) endStep() {
 	defer p.session.Account.EndRequest()
+	p.client.StepEnded()
 	p.reviewCalls()
 	p.running = nil
 	tracked := p.tracked
@@ -48,6 +49,7 @@ func (p *Pipeline) queueReply(u *unit, ended time.Duration) {
 		p.noteReply(u)
 	}
 	if u.kind != local {
+		p.answerAsFormerMaster(u)
 		p.record(u, ended)
 	}
 	p.session.Account.Add(-u.replyCost())

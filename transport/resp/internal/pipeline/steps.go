@@ -3,6 +3,7 @@ package pipeline
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
@@ -159,6 +160,10 @@ func (p *Pipeline) commit(way way, members []*unit) {
 
 // publish sends the messages that have no uncommitted write in front of them.
 func (p *Pipeline) publish(units []unit) {
+	if verdict := origin.Check(p.origin, origin.Attempt{}); verdict.Refuses() {
+		p.refuse(&units[0], wire.ErrorOf(verdict.Err()))
+		return
+	}
 	var publishers []*unit
 	var messages []pubsub.Message
 	for i := range units {

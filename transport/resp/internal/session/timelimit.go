@@ -28,6 +28,7 @@ type TimeLimit struct {
 
 	mu      sync.Mutex
 	running context.Context
+	waits   bool // the running command waits on purpose
 	counted bool // in Waiting
 }
 
@@ -69,11 +70,27 @@ func (l *TimeLimit) Within(timeout time.Duration) (context.Context, context.Canc
 	}
 }
 
+// ForWait is Within for a command that waits on purpose, such as for a lock.
+func (l *TimeLimit) ForWait(timeout time.Duration) (context.Context, context.CancelFunc) {
+	l.mu.Lock()
+	l.waits = true
+	l.mu.Unlock()
+	return l.Within(timeout)
+}
+
+// Waits reports whether the running command has called ForWait.
+func (l *TimeLimit) Waits() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.waits
+}
+
 func (l *TimeLimit) end() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.timer.Stop()
 	l.running = nil
+	l.waits = false
 	if l.counted {
 		l.counted = false
 		l.Waiting.Add(-1)

@@ -1,0 +1,62 @@
+package peercall
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// echoNetwork returns each call after a delay, without its deadline.
+type echoNetwork struct {
+	Network
+	delay time.Duration
+	old   bool // the other node knows no deadlines
+}
+
+func (n *echoNetwork) Call(_ context.Context, _ string, request []byte) ([]byte, error) {
+	time.Sleep(n.delay)
+	if Kind(request[0]) != Timed {
+		return request, nil
+	}
+	if n.old {
+		return nil, errors.New("call kind 60 " + UnknownKind)
+	}
+	kind, body, err := OpenTimed(request[1:], time.Now().UnixMilli())
+	return append([]byte{byte(kind)}, body...), err
+}
+
+func TestLateCallsAreRefusedUnlessAllAreLate(t *testing.T) {
+	const late = time.Second
+	for name, tc := range map[string]struct {
+		old     bool
+		delays  []time.Duration
+		refused []int
+	}{
+		"stalls":             {delays: []time.Duration{0, late, 0, late, 0, late}, refused: []int{1, 3, 5}},
+		"a distant node":     {delays: []time.Duration{late, late, late, exemptTime, late}, refused: []int{0, 1, 4}},
+		"an earlier release": {old: true, delays: []time.Duration{0, late}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			network := &echoNetwork{old: tc.old}
+			c := New(Config{Clock: func() int64 { return time.Now().UnixMilli() }})
+			c.Connect(network)
+			var refused []int
+			for i, delay := range tc.delays {
+				network.delay = delay
+				call := []byte{byte(Serve), 'x'}
+				answer, err := c.CallPromptly(t.Context(), "n2", slices.Grow(slices.Clone(call), trailerSize))
+				if err != nil {
+					refused = append(refused, i)
+				} else if !slices.Equal(answer, call) {
+					t.Errorf("%s: the node got %q, want %q", name, answer, call)
+				}
+			}
+			if !slices.Equal(refused, tc.refused) {
+				t.Errorf("%s: calls %v were refused, want %v", name, refused, tc.refused)
+			}
+		})
+	}
+}
