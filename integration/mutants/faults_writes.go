@@ -4,6 +4,21 @@ package main
 var writeFaults = []fault{
 	// The order of writes, within one group.
 	{
+		name: "latewrite", what: "A write runs although its client has timed out and closed.",
+		edits: []edit{{`if c.waitedBeforeClose(traffic) {`, `if false {`}},
+		nets:  []net{{"TestNoLateWriteOnSlowMachines"}, {"TestAStalledNodeServesOnlyClientsThatClosedAtOnce"}},
+	},
+	{
+		name: "deposedforwards", what: "A deposed master forwards the writes that it has accepted.",
+		edits: []edit{{`d.replaced.Store(new(time.Now()))`, `_ = led`}},
+		nets:  []net{{"TestSimADeposedMasterForwardsNothing"}},
+	},
+	{
+		name: "latecall", what: "A leader takes a forwarded write after its deadline.",
+		edits: []edit{{`return 0, nil, lateError{}`, `_ = now`}},
+		nets:  []net{{"TestSimAForwardedWriteDoesNotOutliveItsClient"}},
+	},
+	{
 		name: "skipcondition", what: "Every condition holds.",
 		edits: []edit{{`func (c Cond) holds(v recordReader, key []byte, rec Record, found bool) bool {`, `func (c Cond) holds(v recordReader, key []byte, rec Record, found bool) bool { return true`}},
 		nets:  []net{order, {"TestConditions"}},

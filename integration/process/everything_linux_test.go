@@ -33,7 +33,7 @@ func TestEverythingAtOnce(t *testing.T) {
 	c, n := o.cluster, o.nemesis
 	c.Thinking, n.relief = 200*time.Millisecond, 2*time.Second
 	cfg := client.Config{TLS: o.app, Dial: behind(n.weather())}
-	n.acts = slices.Concat(n.acts, o.wire.acts(n), o.acts())
+	n.acts = slices.Concat(n.acts, o.wire.acts(n), o.acts(), n.slowMachines())
 	n.before = o.operate
 	n.use([]feature{
 		{activities: []activity{{1, o.backUp}}, healed: o.finish}, causalBackups(c),
@@ -41,7 +41,7 @@ func TestEverythingAtOnce(t *testing.T) {
 		jobQueues(c, 2), outboxes(c, 2), sagas(c, 1),
 		logins(c), freshReads(c, 1), scripts(c, "{one}h", "{one}z", 1), scripts(c, "a", "b", 1), poppedJobs(c),
 		idempotentRequests(c), semaphores(c), inboxes(c), hotReads(c), scans(c), streams(c), channels(c), loadedValues(c),
-		journals(c), evictedHashes(o),
+		journals(c), evictedHashes(o), impatientWriters(c),
 	}, workload.All(), cfg)
 }
 

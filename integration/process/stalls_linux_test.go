@@ -1,0 +1,205 @@
+package process
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/livecluster"
+	"github.com/ringraft/ringraft/internal/testkit/redisconn"
+	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/internal/testkit/suite"
+)
+
+// clientTimeout is the one that docs/clients.md recommends.
+const clientTimeout = 500 * time.Millisecond
+
+func TestNoLateWriteOnSlowMachines(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	c := livecluster.Start(t, 3, "--groups", "2")
+	n := newLiveNemesis(c)
+	n.acts = n.slowMachines()
+	n.use([]feature{impatientWriters(c)}, nil, client.Config{})
+}
+
+// slowMachines are the faults in which nothing fails.
+func (n *liveNemesis) slowMachines() []liveAct {
+	acts := []liveAct{
+		{"stalls of leaders", func() { n.stall(func() []*livecluster.Node { return []*livecluster.Node{n.leader()} }) }},
+		{"stalls of any nodes", func() { n.stall(func() []*livecluster.Node { return n.some(1 + n.random.IntN(len(n.cluster.Nodes))) }) }},
+	}
+	if _, err := exec.LookPath("strace"); err != nil || os.Geteuid() != 0 {
+		n.cluster.T.Log("no slow syncs: they need strace and root")
+		return acts
+	}
+	return append(acts, liveAct{"slow syncs", func() {
+		n.delaySyncs(n.between(100*time.Millisecond, time.Second))
+		_ = suite.Sleep(n.cluster.T.Context(), 3*time.Second)
+	}})
+}
+
+func (n *liveNemesis) between(least, most time.Duration) time.Duration {
+	return least + time.Duration(n.random.Int64N(int64(most-least)))
+}
+
+// stall stops some nodes three times: about as long as a client's timeout, a little longer, and much longer.
+func (n *liveNemesis) stall(choose func() []*livecluster.Node) {
+	bounds := []time.Duration{300 * time.Millisecond, 700 * time.Millisecond, 1300 * time.Millisecond, 2 * time.Second}
+	for i := range 3 {
+		n.pauseFor(n.between(bounds[i], bounds[i+1]), choose()...)
+		n.recover()
+		_ = suite.Sleep(n.cluster.T.Context(), liveRelief)
+	}
+}
+
+// delaySyncs makes each sync of all nodes take longer.
+func (n *liveNemesis) delaySyncs(delay time.Duration) {
+	t := n.cluster.T
+	for _, node := range n.cluster.Nodes {
+		var messages strings.Builder
+		tracer := exec.Command("strace", "-qqf", "-o", os.DevNull, "-p", fmt.Sprint(node.Pid()), "-e", "trace=fsync,fdatasync",
+			"-e", fmt.Sprint("inject=fsync,fdatasync:delay_exit=", delay.Microseconds()))
+		tracer.Stderr = &messages
+		if err := tracer.Start(); err != nil {
+			t.Fatal(err)
+		}
+		n.later(func() {
+			_ = tracer.Process.Signal(syscall.SIGTERM) // Wait shows whether it has ended before
+			if livecluster.ExitCode(tracer.Wait()) > 0 {
+				t.Errorf("the syncs of %s were not delayed: %s", node.ID, &messages)
+			}
+		})
+	}
+}
+
+// impatientWriters close their connection after a timeout, and write a newer value at any node. Then they leave that key alone.
+func impatientWriters(c *livecluster.Cluster) feature {
+	var keys atomic.Int64
+	rewritten := make(chan string, 1<<16)
+	write := func(ctx context.Context, _ *client.Client, random *rand.Rand) {
+		key := fmt.Sprint("impatient:", keys.Add(1))
+		old := [][]string{
+			{"SET", key, "old"},
+			{"EVAL", "return redis.call('set', KEYS[1], 'old')", "1", key},
+			{"MSET", key, "old", "{" + key + "}twin", "old"},
+		}[random.IntN(3)]
+		acknowledged := writeImpatiently(ctx, c.Nodes[random.IntN(len(c.Nodes))], 1000, old...)
+		for acknowledged > 0 && think(ctx, 20*time.Millisecond) == nil {
+			if writeImpatiently(ctx, c.Nodes[random.IntN(len(c.Nodes))], 1, "SET", key, "new") == 1 {
+				rewritten <- key
+				return
+			}
+		}
+		_ = think(ctx, 100*time.Millisecond)
+	}
+	return feature{activities: []activity{{12, write}}, check: func() {
+		close(rewritten)
+		c.T.Logf("%d keys were written again", len(rewritten))
+		if len(rewritten) == 0 {
+			c.T.Error("no client has written again")
+		}
+		for key := range rewritten {
+			c.Want(key, "new")
+		}
+	}}
+}
+
+// writeImpatiently repeats a write on one connection until it fails, and returns how often it was acknowledged.
+func writeImpatiently(ctx context.Context, node *livecluster.Node, times int, command ...string) (acknowledged int) {
+	socket, err := node.DialRedis()
+	if err != nil {
+		return 0
+	}
+	defer socket.Close()
+	conn := redisconn.Conn{Socket: socket, In: bufio.NewReader(socket)}
+	for acknowledged < times {
+		timeout := time.AfterFunc(clientTimeout, func() { socket.Close() })
+		reply, _ := conn.Do(command...)
+		timeout.Stop()
+		if reply != "+OK\r\n" {
+			break
+		}
+		acknowledged++
+		if think(ctx, 200*time.Millisecond) != nil {
+			break
+		}
+	}
+	return acknowledged
+}
+
+// TestAStalledNodeServesOnlyClientsThatClosedAtOnce. Each client closes its own direction, and so can see the reply.
+func TestAStalledNodeServesOnlyClientsThatClosedAtOnce(t *testing.T) {
+	t.Parallel()
+	c := livecluster.New(t, 1)
+	node := c.Nodes[0]
+	node.HTTP = livecluster.FreeAddresses(t, 1)[0]
+	node.Args = append(node.Args, "--http", node.HTTP)
+	node.Start()
+	c.Connect()
+	suite.Eventually(t, "the node takes a write", func() error {
+		if writeImpatiently(t.Context(), node, 1, "SET", "price", "new") == 0 {
+			return io.ErrNoProgress
+		}
+		return nil
+	})
+
+	node.Pause()
+	const load = "SET a 1\r\nDBSIZE\r\nEVAL \"redis.call('set','b','1')\" 0\r\n"
+	prompt := sendCorked(t, node.RESP, load+strings.Repeat("INCR n\r\n", 2500))
+	_ = prompt.CloseWrite() // a failure shows in the keys
+	late := []*net.TCPConn{
+		sendText(t, node.RESP, "SET price old\r\n"),
+		sendText(t, node.RESP, "DBSIZE\r\nMULTI\r\nDEL price\r\nEXEC\r\n"),
+		sendText(t, node.RESP, "FLUSHALL\r\n"),
+		sendText(t, node.HTTP, "PUT /price HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\n\r\nold"),
+	}
+	_ = suite.Sleep(t.Context(), clientTimeout)
+	for _, conn := range late {
+		_ = conn.CloseWrite()
+	}
+	node.Resume()
+	for _, conn := range append(late, prompt) {
+		_, _ = io.Copy(io.Discard, conn) // until the node is done
+	}
+	for key, value := range map[string]string{"price": "new", "a": "1", "b": "1", "n": "2500"} {
+		c.Want(key, value)
+	}
+}
+
+func sendText(t *testing.T, address, text string) *net.TCPConn {
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	_ = conn.SetDeadline(time.Now().Add(suite.Timeout)) // a failure shows in the write
+	if _, err := io.WriteString(conn, text); err != nil {
+		t.Fatal(err)
+	}
+	return conn.(*net.TCPConn)
+}
+
+// sendCorked lets the kernel hold the text back, so that it leaves with the close even if this process is slow.
+func sendCorked(t *testing.T, address, text string) *net.TCPConn {
+	conn := sendText(t, address, "")
+	raw, err := conn.SyscallConn()
+	if err == nil {
+		_ = raw.Control(func(fd uintptr) { err = syscall.Sendto(int(fd), []byte(text), syscall.MSG_MORE, nil) })
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return conn
+}
