@@ -34,8 +34,8 @@ func TestAThawedNodeRunsNoAbandonedWrite(t *testing.T) {
 	}
 	others := slices.DeleteFunc(slices.Clone(s.nodes), func(n *fleetNode) bool { return n == frozen })
 	whileSilent(t, frozen.process.Pid(), func() {
-		<-time.After(3 * time.Second) // a shorter pause is no freeze
 		_, sendErr = io.WriteString(conn, "SET price old\r\n")
+		<-time.After(500 * time.Millisecond) // the client's timeout
 		sendErr = errors.Join(sendErr, socket.(*net.TCPConn).CloseWrite())
 		eventually(t, "another node takes a write", func() error { return s.do(others[0], "SET", "price", "new").Err() })
 	})

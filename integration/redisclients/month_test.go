@@ -1,6 +1,7 @@
 package redisclients
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -93,8 +94,8 @@ func (m *month) finish() {
 	c := m.master().connect(m.admin)
 	defer c.Close()
 	for _, j := range m.writers {
-		if missing := missingWrites(t, c, j.name, int(j.done.Load())); missing > 0 {
-			t.Errorf("%s has lost %d of %d writes", j.name, missing, j.done.Load())
+		if err := errors.Join(auditWrites(t, c, j.name, int(j.done.Load()))); err != nil {
+			t.Error(err)
 		}
 	}
 	for _, j := range m.jobs() {

@@ -16,7 +16,7 @@ import (
 // A program of TestRecovery prints lines of the form CLIENT ACTIVITY EVENT [DETAIL]. The event is "done", "error" for a failed call, or
 // "wrong" for a failed check of its own. The audit knows these activities, and demands only progress of all others:
 //
-//	writes          done                 the next number n is in the set CLIENT:(n % 8)
+//	writes          done                 the next number n is pushed to the list CLIENT:(n % 8)
 //	reads           done WRITTEN READ    a read has followed the write of a growing number
 //	locks           done FROM TO         the lock was held between these times, within its lease
 //	messages        done CHANNEL NUMBER  from the channel news
@@ -196,7 +196,7 @@ func (a *audit) demandProgress(outage fault) {
 		case len(act.latest) > 0:
 			act.goal = a.published + 1
 		case act.name == "writes" || act.name == "reads":
-			act.goal = act.done + underWay + writerSets
+			act.goal = act.done + underWay + writerLists
 		default:
 			act.goal = act.done + underWay + 1
 		}

@@ -66,7 +66,7 @@ func (c goRedisClient) repeat(until context.Context, activity string, round func
 }
 
 func (c goRedisClient) write(ctx context.Context, n int64) error {
-	return c.SAdd(ctx, fmt.Sprint(c.name, ":", n%writerSets), n).Err()
+	return c.RPush(ctx, fmt.Sprint(c.name, ":", n%writerLists), n).Err()
 }
 
 // writeBatch adds n to twelve sets: by pipeline, transaction, script and single command. Their sizes show a lost write or an old read.

@@ -133,9 +133,12 @@ func runTrial(t *testing.T, s system, programs []program, faults []fault, compla
 	for _, p := range programs {
 		reader := open(t, p.access(s).connect(patience))
 		for _, c := range p.clients {
-			missing := missingWrites(t, reader, c.name, writes[c.name])
-			if missing > 0 {
-				complain("%s has lost %d of %d acknowledged writes", c.name, missing, writes[c.name])
+			lost, late := auditWrites(t, reader, c.name, writes[c.name])
+			if lost != nil {
+				complain("%v", lost)
+			}
+			if late != nil {
+				complain("%v", late)
 			}
 		}
 	}

@@ -77,10 +77,10 @@ func rueidisSentinelOptions(sentinels []string, login login) rueidis.ClientOptio
 	return options
 }
 
-// writeSets does the work of a writer.
-func writeSets(until context.Context, j *job, add func(key, member string) error) {
+// writeLists does the work of a writer.
+func writeLists(until context.Context, j *job, add func(key, member string) error) {
 	for i := 0; until.Err() == nil; <-time.After(writerPause) {
-		if err := add(fmt.Sprint(j.name, ":", i%writerSets), strconv.Itoa(i)); err == nil {
+		if err := add(fmt.Sprint(j.name, ":", i%writerLists), strconv.Itoa(i)); err == nil {
 			j.report("done")
 			i++
 		}
@@ -90,7 +90,7 @@ func writeSets(until context.Context, j *job, add func(key, member string) error
 func goRedisWriter(until context.Context, sentinels string, j *job) error {
 	c := failoverClient(strings.Split(sentinels, ","), j.login)
 	defer c.Close()
-	writeSets(until, j, func(key, member string) error { return c.SAdd(until, key, member).Err() })
+	writeLists(until, j, func(key, member string) error { return c.RPush(until, key, member).Err() })
 	return nil
 }
 
@@ -110,8 +110,8 @@ func rueidisWriter(adjust ...func(*rueidis.ClientOption)) work {
 			return err
 		}
 		defer c.Close()
-		writeSets(until, j, func(key, member string) error {
-			return c.Do(until, c.B().Sadd().Key(key).Member(member).Build()).Error()
+		writeLists(until, j, func(key, member string) error {
+			return c.Do(until, c.B().Rpush().Key(key).Element(member).Build()).Error()
 		})
 		return nil
 	}

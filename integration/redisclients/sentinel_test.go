@@ -15,10 +15,10 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// A writer knows only the Sentinels, and has the options of docs/clients.md. It adds 0, 1, 2… to the sets NAME:0 to NAME:7 in turn, which
-// lie in several groups. It pauses between writes, and repeats one that fails.
+// A writer knows only the Sentinels, and has the options of docs/clients.md. It pushes 0, 1, 2… to the lists NAME:0 to NAME:7 in turn, which
+// lie in several groups. It pauses between writes, and repeats one that fails. So a number may stand twice, but never behind a greater one.
 const (
-	writerSets  = 8
+	writerLists = 8
 	writerPause = 20 * time.Millisecond
 )
 
@@ -81,20 +81,24 @@ func finishAll(t *testing.T, jobs []*job) {
 	}
 }
 
-func missingWrites(t *testing.T, c redis.Cmdable, writer string, writes int) (missing int) {
-	for set := range writerSets {
-		var members map[string]struct{}
-		eventually(t, "a set is read", func() (err error) {
-			members, err = c.SMembersMap(t.Context(), fmt.Sprint(writer, ":", set)).Result()
-			return err
-		})
-		for i := set; i < writes; i += writerSets {
-			if _, found := members[strconv.Itoa(i)]; !found {
-				missing++
+// auditWrites reads the lists of a writer that has had so many writes acknowledged.
+func auditWrites(t *testing.T, c redis.Cmdable, writer string, writes int) (lost, late error) {
+	for list := range writerLists {
+		var numbers []int
+		eventually(t, "a list is read", func() error { return c.LRange(t.Context(), fmt.Sprint(writer, ":", list), 0, -1).ScanSlice(&numbers) })
+		for i := 1; i < len(numbers); i++ {
+			if numbers[i] < numbers[i-1] {
+				late = fmt.Errorf("write %d of %s has run after write %d", numbers[i], writer, numbers[i-1])
+			}
+		}
+		slices.Sort(numbers)
+		for n := list; n < writes; n += writerLists {
+			if _, found := slices.BinarySearch(numbers, n); !found {
+				lost = fmt.Errorf("%s has lost write %d of %d acknowledged ones", writer, n, writes)
 			}
 		}
 	}
-	return missing
+	return lost, late
 }
 
 // namedMaster returns the master's address, if all Sentinels name the same one and know two others.

@@ -1,6 +1,7 @@
 package redisclients
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -120,8 +121,8 @@ func TestLifeWithAWitness(t *testing.T) {
 		n.process.Kill()
 	}
 	f.recoverFromWitness(witness, memory)
-	if missing := missingWrites(t, open(t, witness.connect(f.admin)), writer.name, int(writer.done.Load())); missing > 0 {
-		t.Errorf("%d of %d acknowledged writes are lost", missing, writer.done.Load())
+	if err := errors.Join(auditWrites(t, open(t, witness.connect(f.admin)), writer.name, int(writer.done.Load()))); err != nil {
+		t.Error(err)
 	}
 }
 

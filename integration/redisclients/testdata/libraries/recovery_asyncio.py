@@ -27,7 +27,7 @@ async def run(name):
     shards = client.pubsub()
 
     async def write(n):
-        await client.sadd(f"{name}:{n % SETS}", n)
+        await client.rpush(f"{name}:{n % SETS}", n)
         return ()
 
     async def read(n):

@@ -39,7 +39,7 @@ async def run(name):
     client = await connect(None if name.endswith("-defaults") else "n2", pubsub_subscriptions=subscriptions(name))
 
     async def write(n):
-        await client.sadd(f"{name}:{n % SETS}", [str(n)])
+        await client.rpush(f"{name}:{n % SETS}", [str(n)])
         return ()
 
     async def read(n):

@@ -10,7 +10,7 @@ async def run(name):
     reader = connect(name, replicas=True)
 
     def write(n):
-        client.sadd(f"{name}:{n % SETS}", n)
+        client.rpush(f"{name}:{n % SETS}", n)
         return ()
 
     def write_batch(n):

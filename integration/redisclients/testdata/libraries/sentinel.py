@@ -19,5 +19,5 @@ client = sentinel.master_for("mymaster", socket_timeout=0.5, username=username, 
 
 if __name__ == "__main__":
     for i in rounds():
-        insist(client.sadd, f"redis-py:{i % 8}", i)
+        insist(client.rpush, f"redis-py:{i % 8}", i)
         print("done", flush=True)

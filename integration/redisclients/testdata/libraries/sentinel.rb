@@ -16,7 +16,7 @@ $stdout.sync = true
 i = 0
 while told.alive?
   begin
-    Sidekiq.redis { |conn| conn.sadd("Sidekiq:#{i % 8}", [i]) }
+    Sidekiq.redis { |conn| conn.rpush("Sidekiq:#{i % 8}", [i]) }
     puts "done"
     i += 1
   rescue StandardError => e

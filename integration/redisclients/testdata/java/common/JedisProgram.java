@@ -23,7 +23,7 @@ final class JedisProgram {
 
         UnifiedJedis jedis = client.commands();
         boolean readsFromMaster = access.usesSentinel() || workload.usesDefaults();
-        workload.writes(jedis::sadd);
+        workload.writes(jedis::rpush);
         workload.reads(jedis::incr, readsFromMaster ? jedis::get : client::getFromReplica);
         workload.locks(
             (key, token) -> jedis.set(key, token, SetParams.setParams().nx().px(Workload.LEASE.toMillis())) != null,

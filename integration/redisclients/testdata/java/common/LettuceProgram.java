@@ -1,5 +1,6 @@
 package recovery;
 
+import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.ReadFrom;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
@@ -11,7 +12,10 @@ import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.cluster.SlotHash;
 import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
 import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.event.command.CommandListener;
+import io.lettuce.core.event.command.CommandStartedEvent;
 import io.lettuce.core.masterreplica.MasterReplica;
+import io.lettuce.core.protocol.CommandWrapper;
 import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import java.time.Duration;
@@ -69,7 +73,24 @@ final class LettuceProgram {
         var client = RedisClusterClient.create(seeds);
         var refresh = ClusterTopologyRefreshOptions.builder().enablePeriodicRefresh(Duration.ofSeconds(5)).build();
         client.setOptions(ClusterClientOptions.builder().topologyRefreshOptions(refresh).build());
+        dropTimedOutCommands(client);
         return client;
+    }
+
+    /** A timeout cancels only the inner command. The cluster client would send its wrapper again. */
+    static void dropTimedOutCommands(AbstractRedisClient client) {
+        client.addListener(new CommandListener() {
+            @Override
+            public void commandStarted(CommandStartedEvent event) {
+                if (event.getCommand() instanceof CommandWrapper<?, ?, ?> command) {
+                    command.onComplete((reply, error) -> {
+                        if (command.isCancelled()) {
+                            command.completeExceptionally(error);
+                        }
+                    });
+                }
+            }
+        });
     }
 
     /** Returns when the subscription must be renewed. Lettuce does not move it to another node. */
@@ -88,7 +109,7 @@ final class LettuceProgram {
 
     private static void run(
             Workload workload, RedisClusterCommands<String, String> commands, StatefulRedisPubSubConnection<String, String> subscriber) {
-        workload.writes(commands::sadd);
+        workload.writes(commands::rpush);
         workload.reads(commands::incr, commands::get);
         workload.locks(
             (key, token) -> commands.set(key, token, SetArgs.Builder.nx().px(Workload.LEASE)) != null,

@@ -15,7 +15,7 @@ final class RedissonProgram {
 
     static void start(Workload workload, Access access) {
         RedissonClient client = Redisson.create(configure(workload, access));
-        workload.writes((key, member) -> client.getSet(key, StringCodec.INSTANCE).add(member));
+        workload.writes((key, member) -> client.getList(key, StringCodec.INSTANCE).add(member));
         workload.reads(key -> client.getAtomicLong(key).incrementAndGet(), key -> client.getBucket(key, StringCodec.INSTANCE).get());
         workload.locks(
             (key, token) -> client.getLock(key).tryLock(1, Workload.LEASE.toSeconds(), TimeUnit.SECONDS),

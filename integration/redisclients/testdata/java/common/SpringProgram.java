@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ApplicationContext;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.redis.core.script.RedisScript;
 import org.springframework.data.redis.listener.ChannelTopic;
@@ -33,14 +34,18 @@ final class SpringProgram {
         if (!workload.usesDefaults()) {
             application.profiles(mode + "-documented");
         }
-        new SpringProgram(workload, application.run()).run();
+        ApplicationContext context = application.run();
+        if (!workload.usesDefaults() && !access.usesSentinel()) {
+            LettuceProgram.dropTimedOutCommands(context.getBean(LettuceConnectionFactory.class).getRequiredNativeClient());
+        }
+        new SpringProgram(workload, context).run();
     }
 
     private void run() {
         StringRedisTemplate redis = context.getBean(StringRedisTemplate.class);
         RedisScript<Long> unlock = RedisScript.of(Workload.UNLOCK, Long.class);
         listen(redis);
-        workload.writes(redis.opsForSet()::add);
+        workload.writes(redis.opsForList()::rightPush);
         workload.reads(redis.opsForValue()::increment, redis.opsForValue()::get);
         workload.locks(
             (key, token) -> redis.opsForValue().setIfAbsent(key, token, Workload.LEASE),

@@ -84,9 +84,9 @@ final class Workload {
         }, name + " " + activity).start();
     }
 
-    void writes(BiConsumer<String, String> sadd) {
+    void writes(BiConsumer<String, String> rpush) {
         repeat("writes", number -> {
-            sadd.accept(key(number % KEYS), String.valueOf(number));
+            rpush.accept(key(number % KEYS), String.valueOf(number));
             report("writes", "done");
         });
     }

@@ -62,6 +62,6 @@ for (const name of CLIENTS.split(",")) {
   client.on("smessage", (channel, number) => console.log(name, "shard-messages done", channel, number));
   await client.subscribe("news");
   for (let k = 0; k < 4; k++) await client.ssubscribe(`news:${k}`);
-  repeat(name, "writes", (n) => pipelined(client, "sadd", `${name}:${n % 8}`, n));
+  repeat(name, "writes", (n) => pipelined(client, "rpush", `${name}:${n % 8}`, n));
   repeat(name, "batches", (n) => writeBatch(name, client, n));
 }

@@ -10,11 +10,11 @@ async function connect() {
     const { Redis } = await import("ioredis");
     // It can miss a failover while it is not subscribed at a Sentinel.
     const client = quiet(new Redis({ ...ioredisOptions, socketTimeout: 15000 }));
-    return (key, member) => client.sadd(key, member);
+    return (key, member) => client.rpush(key, member);
   }
   const { createSentinel } = await import("redis");
   const client = await quiet(createSentinel(nodeRedisOptions)).connect();
-  return (key, member) => client.sAdd(key, member);
+  return (key, member) => client.rPush(key, member);
 }
 
 const add = await connect();

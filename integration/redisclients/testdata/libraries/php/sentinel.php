@@ -11,7 +11,7 @@ stream_set_blocking(STDIN, false);
 for ($i = 0; fgets(STDIN) !== false || !feof(STDIN); usleep(20_000)) {
     try {
         $client ??= new Predis\Client($sentinels, ['replication' => 'sentinel', 'service' => 'mymaster', 'parameters' => $options + $login]);
-        $client->sadd('Predis:' . $i % 8, [$i]);
+        $client->rpush('Predis:' . $i % 8, [$i]);
         echo "done\n";
         $i++;
     } catch (Predis\PredisException $e) {
