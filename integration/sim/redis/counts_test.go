@@ -27,6 +27,7 @@ func TestSimCommandsOnAllKeysOmitNoGroup(t *testing.T) {
 			}
 		}
 
+		time.Sleep(time.Second) // all replicas learn of the commit
 		survivor := c.loseMajority(c.Fabric.Isolate)
 		wantRefusals("DBSIZE", "READMODE linearizable ; DBSIZE")
 		c.connect(c.entry).want("2", "READMODE local ; DBSIZE")
