@@ -102,6 +102,7 @@ type Directory struct {
 	accounts []Account                 // ascending by name
 	users    map[string]*User          // who has logged in since the start, by name
 	keyrings map[string]*login.Keyring // of the users for whom somebody has tried a login
+	stale    *stalePeriod              // nil while the accounts are current
 }
 
 // NewDirectory returns a directory that does not know the users yet.
@@ -138,6 +139,10 @@ func (d *Directory) Set(accounts []Account) {
 }
 
 func (d *Directory) updateLocked(old, next *Account) {
+	if d.stale.hasRevokedLogin(next) {
+		delete(d.stale.logins, old.Name)
+		d.removeLocked(old.Name)
+	}
 	if !slices.EqualFunc(old.Secrets, next.Secrets, Secret.equals) {
 		delete(d.keyrings, old.Name)
 	}

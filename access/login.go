@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"slices"
 
 	"github.com/ringraft/ringraft/internal/login"
 )
@@ -24,6 +23,10 @@ func (d *Directory) Login(name, secret string) (*User, error) {
 // LoginFrom returns the user with a name and a secret. It waits if there were many guesses at that user from the host of address, the
 // client's HOST:PORT. The error is ErrLogin or ErrBusy.
 func (d *Directory) LoginFrom(ctx context.Context, address, name, secret string) (*User, error) {
+	inTime := d.awaitCurrent(ctx)
+	if !inTime {
+		return nil, ErrBusy
+	}
 	matched, err := d.match(ctx, address, name, secret)
 	if err != nil {
 		return nil, err
@@ -31,9 +34,10 @@ func (d *Directory) LoginFrom(ctx context.Context, address, name, secret string)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	account, _ := d.findLocked(name) // it may have changed meanwhile
-	if account.Off || !account.NoPass && !slices.ContainsFunc(account.Secrets, Secret(matched).equals) {
+	if account.Off || !account.takes(Secret(matched)) {
 		return nil, ErrLogin
 	}
+	d.stale.noteLogin(name, Secret(matched))
 	return d.userLocked(name), nil
 }
 

@@ -107,6 +107,7 @@ func (d *Directory) WithoutSecret(name string) *User {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if a, _ := d.findLocked(name); a.NoPass && !a.Off {
+		d.stale.noteLogin(name, Secret{})
 		return d.userLocked(name)
 	}
 	return d.anybody

@@ -1,81 +1,43 @@
 package server
 
 import (
-	"errors"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/login"
-	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/internal/replaced"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// RequirePass, Databases, MaxMemory and MaxMemoryPolicy are flags of a node, but concern the whole cluster, where an operator may have
-// changed them since. So:
+// Some flags of a node concern the whole cluster, where an operator may have changed the value since. So:
 //
-//   - A new cluster has them in its first map.
-//   - A node applies a flag that differs from its last start.
-//   - A node that knows of no earlier start overwrites nothing. It only gives a password to a cluster without users, and a maxmemory or
-//     policy to a cluster that it has just formed without one.
+//   - A new cluster has RequirePass, Databases, MaxMemory and MaxMemoryPolicy in its first map.
+//   - A node applies a flag that differs from its last start, unless the cluster has already replaced that value.
+//   - Any other flag only fills a setting that nobody has chosen.
 //
-// See docs/decisions/0091-sentinel.md.
+// A node decides by the cluster's latest state, and never by its own map. See docs/decisions/0105-redis-server.md.
 
-const (
-	// defaultUser is the user of Redis clients that send only a password.
-	defaultUser = "default"
-	// applyPause is the time between two tries to change the cluster.
-	applyPause = time.Second
-)
+// defaultUser is the user of Redis clients that send only a password.
+const defaultUser = replaced.DefaultUser
 
-// clusterFlags are these flags, as a node saves them. Zero means that a flag was not given.
+// clusterFlags are those four flags, as a node saves them. Zero means that a flag was not given.
 type clusterFlags struct {
 	Password  *access.Secret `json:"requirepass,omitempty"`
 	MaxMemory int64          `json:"maxmemory,omitempty"`
 	Policy    string         `json:"maxmemory_policy,omitempty"`
 	Databases int            `json:"databases,omitempty"`
+	// Since is the number of the cluster's last change when they were applied. The next edit is newer than that change.
+	Since uint64 `json:"since,omitempty"`
 }
 
-// flagSet names some of the flags.
-type flagSet struct{ password, maxMemory, policy, databases bool }
-
-func (c *Config) clusterFlags() clusterFlags {
-	flags := clusterFlags{MaxMemory: c.MaxMemory, Policy: c.MaxMemoryPolicy, Databases: c.Databases}
+func (c *Config) clusterFlags(since uint64) clusterFlags {
+	flags := clusterFlags{MaxMemory: c.MaxMemory, Policy: c.MaxMemoryPolicy, Databases: c.Databases, Since: since}
 	if c.RequirePass != "" {
 		flags.Password = new(access.KeepSecret(c.RequirePass))
 	}
 	return flags
-}
-
-// changedSince returns the flags that differ from those of an earlier start.
-func (c *Config) changedSince(last clusterFlags) flagSet {
-	changed := flagSet{password: c.RequirePass != "", maxMemory: c.MaxMemory != last.MaxMemory, policy: c.MaxMemoryPolicy != last.Policy}
-	changed.databases = c.Databases != last.Databases
-	if last.Password != nil {
-		changed.password = !c.isPasswordOf(login.NewVerifiers(), *last.Password)
-	}
-	return changed
-}
-
-// differingFrom returns the given flags that a cluster does not have.
-func (c *Config) differingFrom(m placement.Map, verifiers *login.Verifiers) flagSet {
-	_, _, otherMemory := m.MaxMemoryChange(c.MaxMemory)
-	unchosen := compat.At(m.FeatureLevel).SafeEviction && !m.Settings.PolicyChosen()
-	return flagSet{
-		password:  c.RequirePass != "" && !c.isPasswordOf(verifiers, access.Find(m.Users, defaultUser).Secrets...),
-		maxMemory: c.MaxMemory != 0 && otherMemory,
-		policy:    c.MaxMemoryPolicy != "" && (c.MaxMemoryPolicy != m.Settings.Policy().String() || unchosen),
-		databases: c.Databases != 0 && c.Databases != m.Settings.NumDatabases(),
-	}
-}
-
-// isPasswordOf reports whether RequirePass is one of the secrets. If so, verifiers has it afterwards.
-func (c *Config) isPasswordOf(verifiers *login.Verifiers, secrets ...access.Secret) bool {
-	return slices.ContainsFunc(secrets, func(s access.Secret) bool { return verifiers.Matches(login.Secret(s), c.RequirePass) })
 }
 
 // firstUsers returns the users that RequirePass gives a cluster without any.
@@ -96,97 +58,129 @@ func (c *Config) withPassword(a access.Account) access.Account {
 	return a
 }
 
-// applyFlags gives the cluster the flags that are due, once the node is ready. It tries until the node ends. The error is a refusal.
+// clusterFlag is one flag at a start of its node.
+type clusterFlag struct {
+	name   string
+	given  bool
+	edited bool // it differs from the last start
+	// decide returns the change that is due. Without one, it returns why the cluster has another value, or "".
+	decide func(replaced.Cluster) (change op.Op, objection string)
+}
+
+// settingFlag is the flag of a setting. fills reports whether the flag applies without an edit.
+func settingFlag(change op.SetConfig, given, edited bool, since uint64, fills func(placement.Map) bool) clusterFlag {
+	return clusterFlag{change.Name, given, edited, func(c replaced.Cluster) (op.Op, string) {
+		next, err := c.Map.WithSetting(change.Name, change.Value)
+		switch {
+		case err != nil: // the value was checked, so the feature level is too low
+			return nil, err.Error()
+		case next.Epoch == c.Map.Epoch:
+			return nil, ""
+		case edited && !c.OutdatesSetting(change, since):
+			return change, ""
+		case fills(c.Map) && !c.ChangedAfter(replaced.Name{Setting: change.Name}, 0):
+			return change, ""
+		}
+		return nil, "the cluster keeps its own setting; change that with ringraft cluster config set"
+	}}
+}
+
+func (n *Node) passwordFlag(last clusterFlags) clusterFlag {
+	given := n.cfg.RequirePass != ""
+	edited := given
+	if last.Password != nil {
+		edited = !login.NewVerifiers().Matches(login.Secret(*last.Password), n.cfg.RequirePass)
+	}
+	password := replaced.PlainPassword(n.cfg.RequirePass, n.shard.Users().Verifiers())
+	return clusterFlag{"requirepass", given, edited, func(c replaced.Cluster) (op.Op, string) {
+		switch {
+		case c.HasPassword(defaultUser, password):
+			return nil, ""
+		case len(c.Map.Users) == 0, edited && !c.OutdatesPassword(defaultUser, password, last.Since):
+			return op.SetUser{Account: n.cfg.withPassword(access.Find(c.Map.Users, defaultUser)), Revoke: true}, ""
+		}
+		return nil, "the cluster keeps its own password; change that with CONFIG SET requirepass"
+	}}
+}
+
+// redisFlags returns the four flags. The first map has those of one founder, so the other founders fill what that one lacks.
+func (n *Node) redisFlags(last clusterFlags, isNew bool) []clusterFlag {
+	c := &n.cfg
+	isFounder := func(m placement.Map) bool {
+		self, known := m.Node(c.ID)
+		return isNew && known && self.Joined == 0
+	}
+	var memory op.SetConfig
+	memory.Name, memory.Value, _ = n.shard.Map().MaxMemoryChange(c.MaxMemory)
+	policy := op.SetConfig{Name: "maxmemory-policy", Value: c.MaxMemoryPolicy}
+	databases := op.SetConfig{Name: "databases", Value: strconv.Itoa(c.Databases)}
+	return []clusterFlag{
+		n.passwordFlag(last),
+		settingFlag(policy, c.MaxMemoryPolicy != "", c.MaxMemoryPolicy != last.Policy, last.Since, func(m placement.Map) bool {
+			confirmsDefault := c.MaxMemoryPolicy == m.Settings.Policy().String()
+			return confirmsDefault || isFounder(m) && !m.Settings.PolicyChosen()
+		}),
+		settingFlag(memory, c.MaxMemory != 0, c.MaxMemory != last.MaxMemory, last.Since, func(m placement.Map) bool {
+			return isFounder(m) && m.Settings.MaxMemory == 0
+		}),
+		settingFlag(databases, c.Databases != 0, c.Databases != last.Databases, last.Since, func(m placement.Map) bool {
+			return isFounder(m) && m.Settings.Databases == 0
+		}),
+	}
+}
+
+// applyFlags gives the cluster the flags that are due, once the node is ready. It tries until the node ends, or the cluster refuses one.
 // isNew says that the node belonged to no cluster at its start.
 func (n *Node) applyFlags(isNew bool) error {
 	if n.cfg.RequirePass != "" && len(n.cfg.RequirePass) < access.MinPassword {
 		login.WarnOfShortPassword(n.log, defaultUser)
 	}
-	var changed flagSet
-	if last := n.settings.lastFlags(); last != nil {
-		changed = n.cfg.changedSince(*last)
-	} else {
-		n.rememberFlags()
+	last := n.settings.lastFlags()
+	if last == nil {
+		last = new(n.cfg.clusterFlags(0))
+		n.rememberFlags(*last)
 	}
 	if n.cfg.RequirePass != "" || n.cfg.MaxMemory != 0 || n.cfg.MaxMemoryPolicy != "" || n.cfg.Databases != 0 {
-		if n.Ready(n.ctx) != nil {
-			return nil
-		}
-		for _, change := range n.flagChanges(changed, isNew) {
-			done, err := n.changeCluster(change)
-			if !done {
-				return err
-			}
+		if err := n.Ready(n.ctx); err != nil {
+			return err
 		}
 	}
-	if changed != (flagSet{}) {
-		n.rememberFlags()
+	flags := n.redisFlags(*last, isNew)
+	since, err := n.applyEach(last.Since, flags...)
+	if err != nil {
+		return err
+	}
+	if isNew && since != last.Since || slices.ContainsFunc(flags, func(f clusterFlag) bool { return f.edited }) {
+		n.rememberFlags(n.cfg.clusterFlags(since))
 	}
 	return nil
 }
 
-// flagChanges returns the operations for the flags that are due, and logs those that the cluster overrides.
-func (n *Node) flagChanges(changed flagSet, isNew bool) (changes []op.Op) {
-	m := n.shard.Map()
-	differing := n.cfg.differingFrom(m, n.shard.Users().Verifiers())
-	switch {
-	case !differing.password:
-	case changed.password || len(m.Users) == 0:
-		changes = append(changes, op.SetUser{Account: n.cfg.withPassword(access.Find(m.Users, defaultUser)), Revoke: true})
-	default:
-		n.log.Warn("--requirepass is not applied: the cluster keeps its own password; change that with CONFIG SET requirepass")
-	}
-	self, known := m.Node(n.cfg.ID)
-	founder := isNew && known && self.Joined == 0
-	switch {
-	case !differing.maxMemory:
-	case changed.maxMemory || founder && m.Settings.MaxMemory == 0:
-		name, value, _ := m.MaxMemoryChange(n.cfg.MaxMemory)
-		changes = append(changes, op.SetConfig{Name: name, Value: value})
-	default:
-		n.log.Warn("--maxmemory is not applied: the cluster keeps its own limit; change that with CONFIG SET maxmemory")
-	}
-	confirms := n.cfg.MaxMemoryPolicy == m.Settings.Policy().String() // it only marks the default as chosen
-	switch {
-	case !differing.policy:
-	case !compat.At(m.FeatureLevel).MemoryRules:
-		n.log.Warn("--maxmemory-policy is not applied: run ringraft cluster upgrade, and then CONFIG SET maxmemory-policy")
-	case changed.policy || confirms || founder && m.Settings.Policy() == 0 && !m.Settings.PolicyChosen():
-		changes = append(changes, op.SetConfig{Name: "maxmemory-policy", Value: n.cfg.MaxMemoryPolicy})
-	default:
-		n.log.Warn("--maxmemory-policy is not applied: the cluster keeps its own policy; change that with CONFIG SET maxmemory-policy")
-	}
-	switch {
-	case !differing.databases:
-	case !compat.At(m.FeatureLevel).Tenants:
-		n.log.Warn("--databases is not applied: run ringraft cluster upgrade, and then CONFIG SET databases")
-	case changed.databases || founder && m.Settings.Databases == 0:
-		changes = append(changes, op.SetConfig{Name: "databases", Value: strconv.Itoa(n.cfg.Databases)})
-	default:
-		n.log.Warn("--databases is not applied: the cluster keeps its own number; change that with CONFIG SET databases")
-	}
-	return changes
-}
-
-// changeCluster repeats an operation until it is done or refused, or the node ends.
-func (n *Node) changeCluster(change op.Op) (done bool, refusal error) {
-	for {
-		res := n.caller.Do(n.ctx, change, caller.Options{User: access.System})
-		if res.Err == nil {
-			return true, nil
+// applyEach logs the flags that the cluster overrides. It returns the number of the cluster's last change, or since if no flag is given.
+func (n *Node) applyEach(since uint64, flags ...clusterFlag) (uint64, error) {
+	for _, f := range flags {
+		if !f.given {
+			continue
 		}
-		if errors.Is(res.Err, op.ErrRefused) {
-			return false, res.Err
+		var objection string
+		cluster, err := n.shard.Configure(n.ctx, func(c replaced.Cluster) (change op.Op) {
+			change, objection = f.decide(c)
+			return change
+		})
+		if err != nil {
+			return 0, err
 		}
-		if !tasks.Pause(n.ctx, applyPause) {
-			return false, nil
+		if objection != "" {
+			n.log.Warn("--" + f.name + " is not applied: " + objection)
 		}
+		since = cluster.Last()
 	}
+	return since, nil
 }
 
 // rememberFlags does not fail the node, which must be able to start on a full disk.
-func (n *Node) rememberFlags() {
-	if err := n.settings.saveFlags(n.cfg.clusterFlags()); err != nil {
+func (n *Node) rememberFlags(flags clusterFlags) {
+	if err := n.settings.saveFlags(flags); err != nil {
 		n.log.Warn("the next start cannot tell whether --requirepass, --databases, --maxmemory or --maxmemory-policy has changed", "err", err)
 	}
 }

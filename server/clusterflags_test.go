@@ -101,21 +101,3 @@ func TestPolicyIsInTheFirstMapAndAppliesIfItHasChanged(t *testing.T) {
 		}
 	}
 }
-
-func TestAFounderKeepsAPolicyThatWasSetRightAfterItsStart(t *testing.T) {
-	t.Parallel()
-	memory, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := startOn(t, memory, Config{MaxMemoryPolicy: "allkeys-lru"})
-	defer n.Close()
-	err = replies(t, n.Redis(), "CONFIG SET maxmemory-policy volatile-allstrings-lru", "+OK")
-	if err != nil {
-		t.Fatal(err)
-	}
-	changes := n.flagChanges(flagSet{}, true)
-	if len(changes) > 0 {
-		t.Errorf("got the changes %+v, want none", changes)
-	}
-}

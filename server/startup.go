@@ -46,8 +46,8 @@ func (n *Node) runSteps(steps startup.Steps) (err error) {
 	if err := n.await(n.ctx, n.shard.Starting); err != nil {
 		return err
 	}
-	node := startup.Node{ID: n.cfg.ID, Redis: startup.NewPipes(), Native: startup.NewPipes(), Map: n.shard.Map, Ready: n.Ready}
-	private, err := n.openPrivateFronts(node)
+	node := startup.Node{ID: n.cfg.ID, Redis: startup.NewPipes(), Native: startup.NewPipes(), Map: n.shard.Map, Ready: n.Ready, Configure: n.shard.Configure}
+	private, err := n.openPrivateFronts(&node)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,8 @@ func (n *Node) runSteps(steps startup.Steps) (err error) {
 	return steps.Prepare(n.ctx, node)
 }
 
-func (n *Node) openPrivateFronts(node startup.Node) (fronts, error) {
+// openPrivateFronts also sets node.AccountOf.
+func (n *Node) openPrivateFronts(node *startup.Node) (fronts, error) {
 	native, err := transport.NewServer(transport.ServerConfig{Listener: node.Native, Handler: n.shard, Users: access.Open(), Logger: n.log})
 	if err != nil {
 		return nil, err
@@ -74,6 +75,7 @@ func (n *Node) openPrivateFronts(node startup.Node) (fronts, error) {
 	if err != nil {
 		return nil, errors.Join(err, native.Close())
 	}
+	node.AccountOf = redis.AccountOf
 	return fronts{native, redis}, nil
 }
 

@@ -40,6 +40,7 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 	if err != nil {
 		return err
 	}
+	n.replaceSavedMap(ctx)
 	n.mu.Lock()
 	closed := n.closed
 	if !closed {
@@ -54,6 +55,7 @@ func (n *Node) Start(ctx context.Context, peers Peers, do Do) error {
 	n.background.Start(n.watchMembership)
 	n.background.Start(n.maintenance.Run)
 	n.background.Start(func() { n.cluster.FetchNewer(n.ctx) })
+	n.background.Start(func() { m.ConfirmUsers(n.ctx, n.cluster.Users) })
 	n.background.Start(func() { n.verifiers.Send(n.ctx) })
 	n.background.Start(func() { n.verifiers.Fetch(n.ctx) })
 	n.background.Start(n.roster.Run)

@@ -75,3 +75,34 @@ func TestANodeThatJoinsKeepsTheClustersUsersAndSettings(t *testing.T) {
 		p.stop(os.Kill)
 	}
 }
+
+func TestAnEditThatTheClusterHasReplacedIsNotApplied(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("users.acl", fileUsers)
+	p := s.start(fileSettings).ready()
+	s.expect("AUTH old => OK", "ACL SETUSER app -set => OK", "ACL SETUSER gone +get => OK",
+		"CONFIG SET requirepass between maxmemory 70000000 maxmemory-policy noeviction notify-keyspace-events KA => OK")
+	s.write("users.acl", "user default on >between ~* &* +@all\nuser gone on >x +get\nuser app on >x ~* +@all -set\n")
+	s.expect("AUTH between => OK", "CONFIG SET requirepass old => OK")
+	s.changeEverything()
+	for range 2 {
+		p.stop(os.Kill)
+		p = s.start(fileSettings + " --maxmemory 70000000 --maxmemory-policy noeviction --notify-keyspace-events KA").ready()
+		s.expect("AUTH between => WRONGPASS")
+		s.expectClusterChanges()
+	}
+}
+
+func TestALoadedEditCanBeTakenBackAtARestart(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("users.acl", fileUsers)
+	p := s.start(fileSettings).ready()
+	s.write("users.acl", "user default on >new ~* &* +@all\n")
+	s.expect("AUTH old => OK", "ACL LOAD => OK")
+	p.stop(os.Kill)
+	s.write("users.acl", fileUsers)
+	s.start(fileSettings).ready()
+	s.expect("AUTH new => WRONGPASS", "AUTH old => OK", "AUTH app x => OK")
+}

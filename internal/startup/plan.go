@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/replaced"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -85,5 +86,8 @@ type Node struct {
 	Redis, Native *Pipes
 	Map           func() placement.Map
 	// Ready waits until the node takes writes.
-	Ready func(context.Context) error
+	Ready     func(context.Context) error
+	Configure replaced.Configure
+	// AccountOf returns the user that rules describe.
+	AccountOf func(User) (access.Account, error)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/session"
@@ -139,3 +140,6 @@ func auth(c *conn, q command.Request, r *wire.Reply) error {
 	r.OK()
 	return nil
 }
+
+// AccountOf returns the account for a user of a redis.conf. It is for the command redis-server. Other programs have no use for it.
+func (s *Server) AccountOf(user startup.User) (access.Account, error) { return s.admin.AccountOf(user) }

@@ -21,8 +21,13 @@ type User struct {
 	Name  string
 	Rules []string // they begin with reset, and have hashes in place of passwords
 	Place string   // for errors
-	// ShortPassword says that a password deserves a warning.
-	ShortPassword bool
+	// Passwords are those that the configuration has as plain text.
+	Passwords []string
+}
+
+// HasShortPassword reports whether a password deserves a warning.
+func (u User) HasShortPassword() bool {
+	return slices.ContainsFunc(u.Passwords, func(password string) bool { return len(password) < access.MinPassword })
 }
 
 // acl has the directives about users.
@@ -82,7 +87,7 @@ func (c *Config) withPassword(users []User, password string) ([]User, error) {
 	if i < 0 {
 		user := OpenUser()
 		user.Rules = append(user.Rules, hash)
-		user.ShortPassword = len(password) < access.MinPassword
+		user.Passwords = []string{password}
 		user.Place = cmp.Or(c.places["requirepass"], "requirepass")
 		return append(users, user), nil
 	}
@@ -107,7 +112,7 @@ func (a *acl) userOf(d directive) (User, error) {
 				return User{}, err
 			}
 			user.Rules = append(user.Rules, hash)
-			user.ShortPassword = user.ShortPassword || len(rule[1:]) < access.MinPassword
+			user.Passwords = append(user.Passwords, rule[1:])
 		case strings.HasPrefix(rule, "<"):
 			user.Rules = append(user.Rules, fmt.Sprintf("!%x", sha256.Sum256([]byte(rule[1:]))))
 		case strings.EqualFold(rule, "reset"):

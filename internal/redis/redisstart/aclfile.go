@@ -1,11 +1,13 @@
 package redisstart
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/redis/redisconf"
@@ -13,11 +15,15 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
+// noteTimeout is how long ACL LOAD waits for a leader after its last change.
+const noteTimeout = 5 * time.Second
+
 // aclFile implements [startup.ACLFile]. ACL SAVE cannot write the file, which has no form for salted passwords. It records the users
 // instead, so that ACL LOAD does not undo what was saved.
 type aclFile struct {
 	read  func() ([]redisconf.User, error)
 	state *state
+	users *userSync
 
 	mu sync.Mutex // one command at a time
 }
@@ -62,7 +68,15 @@ func (f *aclFile) Load(accounts []access.Account, replace func([]startup.User, [
 	if err := replace(loaded, kept); err != nil {
 		return err
 	}
-	return f.record(given, saved)
+	if err := f.record(given, saved); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), noteTimeout)
+	defer cancel()
+	if err := f.users.noteLastChange(ctx); err != nil {
+		return fmt.Errorf("the file is applied, but the node has not recorded that, so repeat ACL LOAD: %w", err)
+	}
+	return nil
 }
 
 // stillSaved returns the saved users that stay as they are. A user's line wins if that line or the user has changed since.

@@ -9,7 +9,7 @@ import (
 )
 
 // Users and settings belong to the cluster, where an operator may have changed them. So a node applies only the directives that were
-// edited since its last start.
+// edited since its last start, and none whose value the cluster has already replaced.
 
 // directives are values by the name of their user or setting.
 type directives map[string]string

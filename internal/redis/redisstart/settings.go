@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/redis/redisconf"
+	"github.com/ringraft/ringraft/internal/replaced"
 	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -23,6 +25,7 @@ type settingSync struct {
 	// converts says that a founder starts as redis-server for the first time. Redis's default then replaces Ringraft's default policy.
 	converts bool
 	witness  bool
+	alone    bool
 }
 
 // valueOf returns the value of a directive, or its default.
@@ -73,7 +76,7 @@ func (s *settingSync) applyForLoad(ctx context.Context, node startup.Node) error
 	}
 	wanted[policySetting] = "noeviction"
 	delete(wanted, "notify-keyspace-events")
-	return setAll(ctx, node, wanted)
+	return s.setAll(ctx, node, wanted)
 }
 
 // evictionForLoad returns what turns eviction on during a load, or nil under noeviction. Other policies than LRU would often choose the
@@ -84,7 +87,7 @@ func (s *settingSync) evictionForLoad(node startup.Node) func(context.Context) e
 		return nil
 	}
 	wanted := map[string]string{policySetting: scope + "-lru", "maxmemory": s.valueOf("maxmemory")}
-	return func(ctx context.Context) error { return setAll(ctx, node, wanted) }
+	return func(ctx context.Context) error { return s.setAll(ctx, node, wanted) }
 }
 
 // warnOfMemory tells if the node's memory allows less than the configuration.
@@ -101,10 +104,10 @@ func (s *settingSync) apply(ctx context.Context, node startup.Node) error {
 	if err != nil {
 		return err
 	}
-	if err := setAll(ctx, node, due); err != nil {
+	if err := s.setAll(ctx, node, due); err != nil {
 		return err
 	}
-	s.logOverridden(node, due)
+	s.logOverridden(node)
 	s.warnOfMemory(node)
 	mustSave := s.state.New || len(due) > 0
 	s.state.Settings = s.given
@@ -117,28 +120,45 @@ func (s *settingSync) apply(ctx context.Context, node startup.Node) error {
 	return err
 }
 
-func (s *settingSync) logOverridden(node startup.Node, due map[string]string) {
+func (s *settingSync) logOverridden(node startup.Node) {
 	current := node.Map().Settings
 	for _, name := range s.given.names() {
-		_, applied := due[name]
 		next, _ := current.Set(name, s.given[name]) // the configuration was checked
-		if !applied && next != current {
+		if next != current {
 			s.log.Warn("a directive is not applied: the cluster keeps its own value; change that with CONFIG SET", "directives", name)
 		}
 	}
 }
 
-// setAll skips unchanged settings, so a restart needs no majority. The policy comes before maxmemory, which may evict by it.
-func setAll(ctx context.Context, node startup.Node, settings map[string]string) error {
+// setAll skips outdated values. The policy comes before maxmemory, which may evict by it.
+func (s *settingSync) setAll(ctx context.Context, node startup.Node, settings map[string]string) error {
+	last := s.state.SettingsSince
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(settings))) {
-		current := node.Map().Settings
-		next, err := current.Set(name, settings[name])
-		if err == nil && next != current {
-			err = run(ctx, node, "CONFIG", "SET", name, settings[name])
+		if err := node.Ready(ctx); err != nil {
+			return err
 		}
+		cluster, err := node.Configure(ctx, func(c replaced.Cluster) op.Op { return s.changeOf(c, op.SetConfig{Name: name, Value: settings[name]}) })
 		if err != nil {
 			return fmt.Errorf("applying %s: %w", name, err)
 		}
+		last = cluster.Last()
 	}
+	s.state.SettingsSince = last
 	return nil
+}
+
+// changeOf returns nil if the cluster has the wanted value, or a newer one.
+func (s *settingSync) changeOf(c replaced.Cluster, wanted op.SetConfig) op.Op {
+	next, err := c.Map.Settings.Set(wanted.Name, wanted.Value)
+	outdated := c.OutdatesSetting(wanted, s.state.SettingsSince)
+	if s.state.New { // other founders may be serving clients already
+		outdated = !s.alone && c.ChangedAfter(replaced.Name{Setting: wanted.Name}, 0)
+	}
+	if outdated || err == nil && next == c.Map.Settings {
+		return nil
+	}
+	if wanted.Name == "maxmemory" {
+		wanted.Name, wanted.Value, _ = c.Map.MaxMemoryChange(next.MaxMemory)
+	}
+	return wanted
 }

@@ -27,6 +27,9 @@ type state struct {
 	// Users has a digest of each user's rules in the last configuration, and Settings has its values.
 	Users    directives `json:"user_digests,omitempty"`
 	Settings directives `json:"setting_values,omitempty"`
+	// UsersSince and SettingsSince are the number of the cluster's last change when they were applied, see package replaced.
+	UsersSince    uint64 `json:"users_since,omitempty"`
+	SettingsSince uint64 `json:"settings_since,omitempty"`
 	// SavedUsers has a digest of each account at the last ACL SAVE, and "" for a user of the configuration that was deleted.
 	SavedUsers directives `json:"saved_users,omitempty"`
 	// Release 1.2 knows only the names, and has UsersDigest once it has applied all users.

@@ -73,7 +73,7 @@ func New(cfg Config) (*Steps, error) {
 	}
 	return &Steps{
 		userSync: &userSync{users: cfg.Users, state: saved, log: cfg.Logger},
-		settings: &settingSync{given: cfg.Settings, state: saved, log: cfg.Logger, converts: !found && !cfg.Joins, witness: cfg.Witness},
+		settings: &settingSync{given: cfg.Settings, state: saved, log: cfg.Logger, converts: !found && !cfg.Joins, witness: cfg.Witness, alone: cfg.Alone},
 		loader:   load,
 		dump:     &dumpFile{cfg: cfg, state: saved},
 	}, nil
@@ -84,7 +84,7 @@ func (s *Steps) Dump() startup.Dump { return s.dump }
 
 // ACLFile returns the file whose users read returns. It must not be used before Prepare has returned.
 func (s *Steps) ACLFile(read func() ([]redisconf.User, error)) startup.ACLFile {
-	return &aclFile{read: read, state: s.state}
+	return &aclFile{read: read, state: s.state, users: s.userSync}
 }
 
 // Loads implements [startup.Steps].

@@ -1,6 +1,7 @@
 package redisstart
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/redis/redisconf"
+	"github.com/ringraft/ringraft/internal/replaced"
 	"github.com/ringraft/ringraft/internal/startup"
 )
 
@@ -21,9 +23,10 @@ var errBadRule = errors.New("a rule is not supported")
 
 // userSync gives the cluster the users that were edited in the configuration. All others stay as they are.
 type userSync struct {
-	users []redisconf.User
-	state *state
-	log   *slog.Logger
+	users     []redisconf.User
+	state     *state
+	log       *slog.Logger
+	configure replaced.Configure // of the node, from ApplyUsers on
 }
 
 // UsersMatch implements [startup.Steps].
@@ -50,6 +53,7 @@ func (s *userSync) due(accounts []access.Account) []string {
 
 // ApplyUsers implements [startup.Steps]. If no user changes, Prepare saves the state.
 func (s *userSync) ApplyUsers(ctx context.Context, node startup.Node) error {
+	s.configure = node.Configure
 	if slices.Contains(slices.Collect(maps.Values(s.state.Users)), unrecorded) {
 		s.log.Warn("the first start after an update from 1.2 keeps the cluster's users; apply any edit of them with ACL SETUSER")
 	}
@@ -63,22 +67,44 @@ func (s *userSync) ApplyUsers(ctx context.Context, node startup.Node) error {
 }
 
 func (s *userSync) applyDue(ctx context.Context, node startup.Node) error {
-	if err := node.Ready(ctx); err != nil { // the map may be an old one before
+	if err := node.Ready(ctx); err != nil {
+		return err
+	}
+	cluster, err := node.Configure.Latest(ctx)
+	if err != nil {
 		return err
 	}
 	joined, err := s.state.hasJustJoined(ctx, node)
 	if err != nil {
 		return err
 	}
-	accounts := node.Map().Users
+	accounts := cluster.Map.Users
 	if joined && len(accounts) > 0 && len(s.state.Users) == 0 {
 		s.log.Warn("the configuration's users are not applied: a node that joins keeps those of the cluster; change them with ACL SETUSER")
 		return nil
 	}
-	due := s.due(accounts)
+	due := s.withoutOutdated(s.due(accounts), cluster, node)
 	if len(accounts) == 0 {
 		s.state.Users.addMissing(due, unapplied)
 	}
+	failure := s.change(ctx, node, due)
+	err = s.noteLastChange(ctx) // also after a failure, so that the operator can take the applied edits back
+	return cmp.Or(failure, err)
+}
+
+// noteLastChange saves that the next edit of a user is newer than all changes so far.
+func (s *userSync) noteLastChange(ctx context.Context) error {
+	cluster, err := s.configure.Latest(ctx)
+	if err != nil {
+		return err
+	}
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	s.state.UsersSince = cluster.Last()
+	return s.state.save()
+}
+
+func (s *userSync) change(ctx context.Context, node startup.Node, due []string) error {
 	if err := s.setEdited(ctx, node, due); err != nil {
 		return err
 	}
@@ -86,7 +112,7 @@ func (s *userSync) applyDue(ctx context.Context, node startup.Node) error {
 		return fmt.Errorf("removing users that the configuration no longer has: %w", err)
 	}
 	s.state.Users = s.given()
-	return s.state.save()
+	return nil
 }
 
 func (s *userSync) setEdited(ctx context.Context, node startup.Node, due []string) error {

@@ -29,6 +29,9 @@ import (
 // maxClusterOps is how many cluster operations a node handles at the same time.
 const maxClusterOps = 32
 
+// operationTimeout bounds each of them.
+const operationTimeout = 2 * consensus.WriteTimeout
+
 // Config has the dependencies of [New].
 type Config struct {
 	Self          string
@@ -79,7 +82,7 @@ func (a *Server) Serve(req op.Request, reply op.Replier) {
 		return
 	}
 	started := a.running.Start(func() {
-		ctx, cancel := context.WithTimeout(a.Context, 2*consensus.WriteTimeout)
+		ctx, cancel := context.WithTimeout(a.Context, operationTimeout)
 		defer cancel()
 		res := a.run(ctx, req)
 		a.logChange(req, res.Err)
@@ -127,9 +130,9 @@ func (a *Server) run(ctx context.Context, req op.Request) op.Result {
 	case op.RestorePrivate:
 		return a.restorePrivate(ctx, o)
 	case op.SetUser:
-		return a.setUser(ctx, o, nil)
+		return a.setUser(ctx, o, meta.Command{ByLogin: a.isByLogin(req)})
 	case op.ChangeUser:
-		return a.setUser(ctx, o.SetUser, &o.Before)
+		return a.setUser(ctx, o.SetUser, meta.Command{ByLogin: a.isByLogin(req), UserBefore: &o.Before})
 	case op.Invite:
 		return a.invite(ctx, o)
 	case op.Accept:
@@ -159,13 +162,15 @@ func (a *Server) run(ctx context.Context, req op.Request) op.Result {
 		}
 		return op.Result{Err: p.Err(), Detail: op.EncodeDetail(p.Rules)}
 	case op.SetConfig:
-		return a.setConfig(ctx, o)
+		return a.setConfig(ctx, o, meta.Command{})
 	}
 	return op.Fail(op.Invalid("code", "%s is not served", req.Op.Code()))
 }
 
 // setConfig changes a setting. It returns once the groups obey a new limit or policy, so that the client's next write meets it.
-func (a *Server) setConfig(ctx context.Context, o op.SetConfig) op.Result {
+// c has the condition, if there is one.
+func (a *Server) setConfig(ctx context.Context, o op.SetConfig, c meta.Command) op.Result {
+	c.Setting = &meta.Setting{Name: o.Name, Value: o.Value}
 	if o.Name == placement.ReplicasSetting {
 		next, err := a.Map().WithSetting(o.Name, o.Value)
 		if err == nil && next.WantedCopies() >= a.Map().WantedCopies() && next.LacksRoom(health.NewReport(a.Statuses(ctx, meta.NodeIDs(next)))) {
@@ -173,14 +178,14 @@ func (a *Server) setConfig(ctx context.Context, o op.SetConfig) op.Result {
 		}
 	}
 	if o.Name == placement.ArchiveSetting {
-		return a.Archiving.Move(ctx, o.Value, a.Meta().Change)
+		return a.Archiving.Move(ctx, c, a.Meta().Change)
 	}
 	if o.Name == placement.ArchiveRecipientSetting {
 		if err := a.Archiving.CheckRecipients(o.Value); err != nil {
 			return op.Fail(err)
 		}
 	}
-	p := a.Meta().Change(ctx, meta.Command{Setting: &meta.Setting{Name: o.Name, Value: o.Value}})
+	p := a.Meta().Change(ctx, c)
 	if o.Name == "maxmemory-policy" || o.Name == "maxmemory" {
 		return a.awaitSettings(ctx, p)
 	}

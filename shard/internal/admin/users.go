@@ -36,11 +36,19 @@ func (a *Server) accept(ctx context.Context, o op.Accept) op.Result {
 	return op.Result{Value: res.Value}
 }
 
-// setUser changes a user. before is what the user must be like, or nil; see op.ChangeUser.
-func (a *Server) setUser(ctx context.Context, o op.SetUser, before *access.Account) op.Result {
-	c := meta.Command{User: &o.Account, Revoke: o.Revoke, DropSecrets: o.Drop, UserBefore: before}
+// isByLogin returns the field ByLogin of a request's command.
+func (a *Server) isByLogin(req op.Request) bool {
+	return req.By != "" && compat.At(a.Map().FeatureLevel).ReplacedValues
+}
+
+// setUser changes a user. c has the conditions and the origin of the change.
+func (a *Server) setUser(ctx context.Context, o op.SetUser, c meta.Command) op.Result {
 	if o.Remove {
-		c = meta.Command{LoseUser: o.Account.Name, UserBefore: before}
+		c.LoseUser = o.Account.Name
+	} else {
+		c.User = &o.Account
+		c.Revoke = o.Revoke
+		c.DropSecrets = o.Drop
 	}
 	if level := a.Map().FeatureLevel; (o.Account.Limits != access.Limits{}) && !compat.At(level).Revocation || o.Account.Scripts != 0 && !compat.At(level).ScriptTime {
 		return op.Fail(op.Invalid("user", "cannot have limits yet: update all nodes, then run ringraft cluster upgrade"))
@@ -48,7 +56,7 @@ func (a *Server) setUser(ctx context.Context, o op.SetUser, before *access.Accou
 	for _, secret := range o.Account.Secrets {
 		a.Verifiers.Add(login.Secret(secret))
 	}
-	if a.onlyGrants(o, before) {
+	if a.onlyGrants(o, c.UserBefore) {
 		return a.changeAtFastNodes(ctx, c)
 	}
 	return a.changeEverywhere(ctx, c)

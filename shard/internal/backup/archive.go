@@ -220,12 +220,12 @@ func (ar *Archive) CheckRecipients(value string) *op.Error {
 
 // Move turns the archive on or off, or moves it. The old location gets a last restore point, if it works. It returns when this node obeys.
 // changeOnce must not wait for a leader, since another move could come in between.
-func (ar *Archive) Move(ctx context.Context, value string, changeOnce func(context.Context, meta.Command) meta.Result) op.Result {
+func (ar *Archive) Move(ctx context.Context, c meta.Command, changeOnce func(context.Context, meta.Command) meta.Result) op.Result {
 	if ar.Archiver == nil {
 		return op.Fail(op.Invalid(placement.ArchiveSetting, "has no use: %v", errNoArchiver))
 	}
 	moves := ar.Archiver.Moves()
-	location, err := ar.prepareLocation(ctx, value)
+	location, err := ar.prepareLocation(ctx, c.Setting.Value)
 	if err != nil {
 		return op.Fail(err)
 	}
@@ -239,8 +239,9 @@ func (ar *Archive) Move(ctx context.Context, value string, changeOnce func(conte
 	if ar.Archiver.Moves() != moves && ar.CurrentMap().Archive.Location != location {
 		return op.Fail(op.Invalid(placement.ArchiveSetting, "was changed by another request meanwhile: check it, and try again"))
 	}
-	changed := changeOnce(ctx, meta.Command{Setting: &meta.Setting{Name: placement.ArchiveSetting, Value: location}})
-	if changed.Err() != nil {
+	c.Setting = &meta.Setting{Name: placement.ArchiveSetting, Value: location}
+	changed := changeOnce(ctx, c)
+	if changed.Err() != nil || changed.Unmet {
 		return changed.OpResult()
 	}
 	if !complete {

@@ -130,20 +130,25 @@ func (v *View) FetchNewer(ctx context.Context) {
 			return
 		case <-v.Outdated:
 		}
-		for _, node := range v.KnownMap().Nodes {
-			if !v.worthAsking(node.ID) {
-				continue
-			}
-			var newer []byte
-			if err := v.cfg.Peers.Ask(ctx, node.ID, peercall.Map, v.Map().Epoch, &newer); err != nil || len(newer) == 0 {
-				continue
-			}
-			if m, err := meta.DecodeMap(newer); err == nil {
-				v.Update(m)
-			}
-		}
+		v.FetchOnce(ctx)
 		if !tasks.Pause(ctx, FetchPause) {
 			return
+		}
+	}
+}
+
+// FetchOnce asks each reachable node for a newer map.
+func (v *View) FetchOnce(ctx context.Context) {
+	for _, node := range v.KnownMap().Nodes {
+		if !v.worthAsking(node.ID) {
+			continue
+		}
+		var newer []byte
+		if err := v.cfg.Peers.Ask(ctx, node.ID, peercall.Map, v.Map().Epoch, &newer); err != nil || len(newer) == 0 {
+			continue
+		}
+		if m, err := meta.DecodeMap(newer); err == nil {
+			v.Update(m)
 		}
 	}
 }

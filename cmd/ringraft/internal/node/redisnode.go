@@ -90,7 +90,7 @@ func (n *redisNode) reloadUsers(password string) ([]redisconf.User, error) {
 
 func (n *redisNode) warnOfShortPasswords(users []redisconf.User) {
 	for _, user := range users {
-		if user.ShortPassword {
+		if user.HasShortPassword() {
 			login.WarnOfShortPassword(n.cfg.Logger, user.Name)
 		}
 	}

@@ -76,7 +76,7 @@ func (c *Client) replaceUsers(users []startup.User, kept []access.Account) error
 func (s *Server) accountsOf(users []startup.User, kept []access.Account) ([]access.Account, error) {
 	accounts := slices.Clone(kept)
 	for _, user := range users {
-		account, err := s.accountOf(user)
+		account, err := s.AccountOf(user)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", user.Place, err)
 		}
@@ -88,8 +88,8 @@ func (s *Server) accountsOf(users []startup.User, kept []access.Account) ([]acce
 	return accounts, s.Cluster.Map().CheckUsers(accounts)
 }
 
-// accountOf does not quote a wrong rule, which may be a password without its >.
-func (s *Server) accountOf(user startup.User) (access.Account, error) {
+// AccountOf returns the account for a line of a file. It does not quote a wrong rule, which may be a password without its >.
+func (s *Server) AccountOf(user startup.User) (access.Account, error) {
 	rules := s.rulesOf(access.Account{Name: user.Name})
 	for _, word := range user.Rules {
 		wrong := rules.apply(word)

@@ -1,0 +1,42 @@
+package shard
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/replaced"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/consensus"
+)
+
+// This file keeps a node's old flags and its saved map from undoing later changes of the cluster.
+
+// loginPatience is how long after a restart logins wait for the current users. Then the saved ones apply, so that a node without a
+// majority still serves its status and local reads.
+const loginPatience = 10 * time.Second
+
+// Configure applies a part of this node's configuration to the cluster. decide gets the latest state, and returns an op.SetConfig, an
+// op.SetUser or nil. It is called again if another change comes in between. Configure returns the state afterwards. It tries until ctx ends
+// or the change is refused. The node must have started. Programs have no use for it.
+func (n *Node) Configure(ctx context.Context, decide func(replaced.Cluster) op.Op) (replaced.Cluster, error) {
+	return n.admin.Configure(ctx, decide)
+}
+
+// markUsersStale follows the load of the saved map. A single node has missed no change, so its logins do not wait.
+func (n *Node) markUsersStale() {
+	patience := loginPatience
+	if len(n.Map().Nodes) == 1 {
+		patience = 0
+	}
+	n.cluster.Users.MarkStale(n.ctx, patience)
+}
+
+// replaceSavedMap comes before the node serves clients that need no login.
+func (n *Node) replaceSavedMap(ctx context.Context) {
+	if !n.cluster.HasSaved.Load() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, consensus.CallTimeout)
+	defer cancel()
+	n.cluster.FetchOnce(ctx)
+}
