@@ -238,3 +238,13 @@ func TestSimOneMemberMakesANewClusterWaitForItsRestore(t *testing.T) {
 		})
 	}
 }
+
+func TestSimASlowStoreCanBecomeTheLocation(t *testing.T) {
+	simcluster.RunWithArchive(t, 1, func(t *testing.T, c *simcluster.ArchivedCluster) {
+		c.Store.SetFault(storeSlow(1500 * time.Millisecond))
+		formWithoutFlags(c, func(_, _ string) (*memstore.Store, error) { return c.Store, nil })
+		if err := c.Ask("n1", op.Request{Op: setArchive("/slow")}).Err; err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -8,14 +8,18 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/transfer/archive"
+	"github.com/ringraft/ringraft/internal/transfer/objectstore"
 	"github.com/ringraft/ringraft/op"
 )
 
 // This file has what comes before a change of the setting archive. A typo must not end a working archive. So all nodes first open the
 // new location, one creates the descriptor, and all read it back.
 
-// trialPatience is how long the store may take for a step of the trial. It is less than callTimeout.
-const trialPatience = 2500 * time.Millisecond
+// trialPatience is how long the store may take for a step of the trial.
+const trialPatience = 20 * time.Second
+
+// trialRetry leaves the last attempt half of that time.
+var trialRetry = objectstore.Retry{Patience: trialPatience / 2}
 
 // survey is a call that a node answers even without an archive. Nodes send it only from feature level op.Transfers on.
 type survey struct {
@@ -53,7 +57,11 @@ func (a *Archiver) try(ctx context.Context, s survey) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, trialPatience)
 	defer cancel()
-	found, err := archive.OpenOwn(ctx, store, a.cluster.Map().Cluster)
+	var found *archive.Archive
+	err = trialRetry.Do(ctx, func() (err error) {
+		found, err = archive.OpenOwn(ctx, store, a.cluster.Map().Cluster)
+		return err
+	})
 	if errors.Is(err, archive.ErrNoArchive) || err == nil && found.ID != s.Archive {
 		return errors.New("it does not see what another node has written there; mount the same directory on all nodes, or use a bucket")
 	}
@@ -62,7 +70,11 @@ func (a *Archiver) try(ctx context.Context, s survey) error {
 
 // surveyAll asks all nodes, in the order of the map.
 func (a *Archiver) surveyAll(ctx context.Context, s survey) []surveyAnswer {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	timeout := callTimeout
+	if s.Archive != "" {
+		timeout += trialPatience
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	nodes := a.cluster.Map().Nodes
 	answers := make([]surveyAnswer, len(nodes))
@@ -130,9 +142,12 @@ func (a *Archiver) createAt(ctx context.Context, location string) (id string, _ 
 	defer cancel()
 	d := newDestination(a.cfg, a.cluster, location)
 	defer d.closeStore()
-	_, err := d.find(ctx)
-	if errors.Is(err, archive.ErrNoArchive) {
-		err = d.create(ctx)
-	}
+	err := trialRetry.Do(ctx, func() error {
+		_, err := d.find(ctx)
+		if errors.Is(err, archive.ErrNoArchive) {
+			return d.create(ctx)
+		}
+		return err
+	})
 	return d.foundID(), err
 }

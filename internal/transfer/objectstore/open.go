@@ -30,6 +30,8 @@ type Options struct {
 	// MinFree is how many bytes a node needs free on a directory's disk. The store leaves a margin above that: 1 GiB, or a tenth of a
 	// smaller file system.
 	MinFree int64
+	// Retry is for commands. A node reports each failure, and repeats the upload itself.
+	Retry Retry
 }
 
 // env returns a variable, or "" if it is not set.

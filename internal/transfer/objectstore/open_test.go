@@ -101,7 +101,8 @@ func TestCredentialsComeFromVariablesOrAFile(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	must(t, os.Mkdir(home+"/.aws", 0o700))
-	const profiles = "[default]\naws_access_key_id = d\naws_secret_access_key = s#1\n[ops]\naws_access_key_id=o\naws_secret_access_key=s\naws_session_token=t\n"
+	const profiles = "[default]\naws_access_key_id = d\naws_secret_access_key = s#1\n[ops]\naws_access_key_id=o\naws_secret_access_key=s\naws_session_token=t\n" +
+		"[role]\nrole_arn=r\nsource_profile=ops\n"
 	must(t, os.WriteFile(home+"/.aws/credentials", []byte(profiles), 0o600))
 	must(t, os.WriteFile(home+"/broken", []byte(secret), 0o600))
 	options := func(variables string) Options {
@@ -123,6 +124,8 @@ func TestCredentialsComeFromVariablesOrAFile(t *testing.T) {
 	for variables, cause := range map[string]string{
 		"":                                     "set AWS_ACCESS_KEY_ID",
 		"AWS_SECRET_ACCESS_KEY=" + secret:      "set both",
+		"HOME=~,AWS_PROFILE=role":              "export-credentials",
+		"HOME=~/sso,AWS_PROFILE=sso":           "export-credentials",
 		"HOME=~,AWS_PROFILE=other":             `profile "other"`,
 		"AWS_SHARED_CREDENTIALS_FILE=~/none":   "is missing",
 		"AWS_SHARED_CREDENTIALS_FILE=~/broken": "malformed",

@@ -11,7 +11,7 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// attempts is how often a request is sent. The library pauses for less than a second after each failure. Callers retry for longer.
+// attempts is how often a request is sent. The library pauses for less than a second after each failure. See also [Retry].
 const attempts = 3
 
 // s3Store is a store under a prefix of a bucket.
@@ -19,6 +19,7 @@ type s3Store struct {
 	s3Location
 	client    *minio.Core
 	transport *transport
+	retry     Retry
 }
 
 func openBucket(u *url.URL, o Options) (Store, error) {
@@ -46,7 +47,7 @@ func openBucket(u *url.URL, o Options) (Store, error) {
 		return nil, fmt.Errorf("opening %s: %w", location, err)
 	}
 	client.SetS3EnableDualstack(!location.ipv4Only)
-	return &s3Store{s3Location: location, client: client, transport: transport}, nil
+	return &s3Store{s3Location: location, client: client, transport: transport, retry: o.Retry}, nil
 }
 
 func (s *s3Store) Close() error {
@@ -60,29 +61,48 @@ func (s *s3Store) List(ctx context.Context, folder, after string) iter.Seq2[Obje
 			yield(Object{}, err)
 			return
 		}
-		options := minio.ListObjectsOptions{Prefix: s.prefix + folder, Recursive: true, FetchOwner: new(false)}
-		// Stores disagree about a start outside the prefix.
-		if after != folder && strings.HasPrefix(after, folder) {
-			options.StartAfter = s.prefix + after
-		}
-		for object := range s.client.ListObjectsIter(ctx, s.bucket, options) {
-			if object.Err != nil {
-				yield(Object{}, s.explain("listing", folder, object.Err))
+		last := after
+		for finished := false; !finished; {
+			err := s.do(ctx, "listing", folder, func() error {
+				from := last
+				err := s.listAfter(ctx, folder, from, func(o Object) bool {
+					last = o.Name
+					return yield(o, nil)
+				})
+				finished = err == nil
+				if last != from {
+					return nil // after progress, the patience begins again
+				}
+				return err
+			})
+			if err != nil {
+				yield(Object{}, err)
 				return
 			}
-			name := strings.TrimPrefix(object.Key, s.prefix)
-			if name <= after || !isName(name) { // Web consoles mark folders with objects that end in a slash.
-				continue
-			}
-			if !yield(Object{Name: name, Size: object.Size}, nil) {
-				return
-			}
-		}
-		// The library ends a cancelled listing as if it were complete.
-		if err := ctx.Err(); err != nil {
-			yield(Object{}, s.explain("listing", folder, err))
 		}
 	}
+}
+
+func (s *s3Store) listAfter(ctx context.Context, folder, after string, visit func(Object) (more bool)) error {
+	options := minio.ListObjectsOptions{Prefix: s.prefix + folder, Recursive: true, FetchOwner: new(false)}
+	// Stores disagree about a start outside the prefix.
+	if after != folder && strings.HasPrefix(after, folder) {
+		options.StartAfter = s.prefix + after
+	}
+	for object := range s.client.ListObjectsIter(ctx, s.bucket, options) {
+		if object.Err != nil {
+			return object.Err
+		}
+		name := strings.TrimPrefix(object.Key, s.prefix)
+		if name <= after || !isName(name) { // Web consoles mark folders with objects that end in a slash.
+			continue
+		}
+		more := visit(Object{Name: name, Size: object.Size})
+		if !more {
+			return nil
+		}
+	}
+	return ctx.Err() // The library ends a cancelled listing as if it were complete.
 }
 
 // Delete sends up to 1,000 names per request.

@@ -17,7 +17,10 @@ import (
 // profileLifetime is how long keys from a file are used before the file is read again. So keys can change without a restart.
 const profileLifetime = time.Minute
 
-var errNoCredentials = errors.New("no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or add ?credentials=iam to use a cloud's role")
+// exportAdvice is for profiles without keys. Only the AWS command line can resolve them.
+const exportAdvice = "for SSO or role_arn, use aws configure export-credentials"
+
+var errNoCredentials = errors.New("no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or add ?credentials=iam to use a cloud's role; " + exportAdvice)
 
 // findCredentials prefers variables to the credentials file, and both to a role. Only a role needs the network, at the first request.
 func findCredentials(o Options, iam bool) (*credentials.Credentials, error) {
@@ -63,7 +66,7 @@ func (p *profile) RetrieveWithCredContext(*credentials.CredContext) (credentials
 func (p *profile) Retrieve() (credentials.Value, error) {
 	text, err := os.ReadFile(p.file)
 	if errors.Is(err, fs.ErrNotExist) { // Callers must not take this for a missing object.
-		return credentials.Value{}, fmt.Errorf("the credentials file %q is missing: check AWS_SHARED_CREDENTIALS_FILE", p.file)
+		return credentials.Value{}, fmt.Errorf("the credentials file %q is missing: check AWS_SHARED_CREDENTIALS_FILE; %s", p.file, exportAdvice)
 	}
 	if err != nil {
 		return credentials.Value{}, fmt.Errorf("reading credentials: %w", err)
@@ -80,7 +83,7 @@ func (p *profile) Retrieve() (credentials.Value, error) {
 		SignerType:      credentials.SignatureV4,
 	}
 	if keys.AccessKeyID == "" || keys.SecretAccessKey == "" {
-		return credentials.Value{}, fmt.Errorf("the profile %q in %s needs aws_access_key_id and aws_secret_access_key", p.name, p.file)
+		return credentials.Value{}, fmt.Errorf("the profile %q in %s needs aws_access_key_id and aws_secret_access_key; %s", p.name, p.file, exportAdvice)
 	}
 	p.SetExpiration(time.Now().Add(profileLifetime), 0)
 	return keys, nil

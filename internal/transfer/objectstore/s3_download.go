@@ -20,54 +20,71 @@ func (s *s3Store) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 		request: func(options minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, http.Header, error) {
 			return s.client.GetObject(ctx, s.bucket, s.prefix+name, options)
 		},
-		explain: func(err error) error { return s.explain("reading", name, err) },
+		do: func(request func() error) error { return s.do(ctx, "reading", name, request) },
 	}
-	body, object, _, err := d.request(minio.GetObjectOptions{})
+	err := d.do(func() error {
+		body, object, _, err := d.request(minio.GetObjectOptions{})
+		d.body = body
+		d.etag = object.ETag
+		return err
+	})
 	if err != nil {
-		return nil, d.explain(err)
+		return nil, err
 	}
-	d.body = body
-	d.etag = object.ETag
 	return d, nil
 }
 
 // download reads one object. A store closes the connection of a reader that pauses, so a download resumes where it broke.
 type download struct {
 	request func(minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, http.Header, error)
-	explain func(error) error
+	do      func(request func() error) error // see s3Store.do
 	etag    string
 
 	body   io.ReadCloser
 	offset int64
-	breaks int   // since the last progress
+	broken bool  // body has failed, and is closed
 	err    error // ends the download
 }
 
-func (d *download) Read(p []byte) (n int, err error) {
-	for n == 0 && len(p) > 0 && d.err == nil {
-		n, err = d.body.Read(p)
-		d.offset += int64(n)
-		if n > 0 {
-			d.breaks = 0
-		}
-		switch {
-		case err == io.EOF:
-			d.err = err
-		case err != nil:
-			d.err = d.explain(d.resume(err))
-		}
+func (d *download) Read(p []byte) (n int, _ error) {
+	if d.err != nil || len(p) == 0 {
+		return 0, d.err
+	}
+	var ended bool
+	d.err = d.do(func() (err error) {
+		n, ended, err = d.readOrResume(p)
+		return err
+	})
+	if ended {
+		d.err = io.EOF
 	}
 	return n, d.err
 }
 
-// resume replaces a body that has failed with the rest of the object.
-func (d *download) resume(failure error) error {
-	d.body.Close()
-	d.breaks++
-	if d.breaks >= attempts {
-		// The cause is not wrapped: readers take io.ErrUnexpectedEOF for a damaged object.
-		return fmt.Errorf("the download broke after %d bytes: %v", d.offset, failure)
+// readOrResume fails only without any progress.
+func (d *download) readOrResume(p []byte) (n int, ended bool, err error) {
+	for range attempts {
+		if d.broken {
+			if err := d.resume(); err != nil {
+				return 0, false, err
+			}
+		}
+		n, err = d.body.Read(p)
+		d.offset += int64(n)
+		d.broken = err != nil && err != io.EOF
+		if d.broken {
+			d.body.Close()
+		}
+		if n > 0 || !d.broken {
+			return n, err == io.EOF, nil
+		}
 	}
+	// The cause is not wrapped: readers take io.ErrUnexpectedEOF for a damaged object.
+	return 0, false, transientError{fmt.Errorf("the download broke after %d bytes: %v", d.offset, err)}
+}
+
+// resume replaces a body that has failed with the rest of the object.
+func (d *download) resume() error {
 	var options minio.GetObjectOptions
 	options.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
 	body, object, header, err := d.request(options)

@@ -1,13 +1,18 @@
 package objectstore
 
 import (
+	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
@@ -16,6 +21,9 @@ import (
 // longWord matches text that could be a key, a token or a signature. Some stores repeat parts of the request in their messages.
 var longWord = regexp.MustCompile(`\S{20,}`)
 
+// transientCodes can come with a status below 500.
+var transientCodes = []string{"RequestTimeout", "InternalError", "SlowDown", "ConditionalRequestConflict"}
+
 func errorCode(err error) string { return minio.ToErrorResponse(err).Code }
 
 // explain adds the action and the object to an error of the library, and shortens its cause. It returns nil for nil.
@@ -23,7 +31,35 @@ func (s *s3Store) explain(action, name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s s3://%s/%s%s: %w", action, s.bucket, s.prefix, name, cause(err))
+	explained := fmt.Errorf("%s s3://%s/%s%s: %w", action, s.bucket, s.prefix, name, cause(err))
+	if isTransient(err) {
+		return transientError{explained}
+	}
+	return explained
+}
+
+// do sends a request until it succeeds or the patience ends, and explains its error.
+func (s *s3Store) do(ctx context.Context, action, name string, request func() error) error {
+	return s.retry.Do(ctx, func() error { return s.explain(action, name, request()) })
+}
+
+func isTransient(err error) bool {
+	if r, ok := errors.AsType[minio.ErrorResponse](err); ok {
+		switch r.StatusCode {
+		case http.StatusNotImplemented, http.StatusInsufficientStorage:
+			return false
+		case http.StatusRequestTimeout, http.StatusTooManyRequests:
+			return true
+		}
+		return r.StatusCode >= http.StatusInternalServerError || slices.Contains(transientCodes, r.Code)
+	}
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
+		return !lookup.IsNotFound
+	}
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		return !errors.Is(err, errNotS3) && !errors.Is(err, http.ErrSchemeMismatch) && !errors.As(request, new(*tls.CertificateVerificationError))
+	}
+	return errors.Is(err, errNoAnswer) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*net.OpError)) // within a response
 }
 
 func cause(err error) error {
@@ -47,6 +83,8 @@ func refusal(r minio.ErrorResponse) error {
 	switch r.Code {
 	case minio.NoSuchKey:
 		return fs.ErrNotExist
+	case minio.PreconditionFailed:
+		return fs.ErrExist
 	case minio.NoSuchBucket:
 		return errors.New("the bucket does not exist: create it, or correct the URL")
 	case minio.AccessDenied:

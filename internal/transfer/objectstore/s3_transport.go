@@ -24,6 +24,8 @@ const (
 	slowRequestFactor = 6
 )
 
+var errNoAnswer = errors.New("no answer")
+
 var errNotS3 = errors.New("the endpoint answers 404 Not Found, but not as S3 does: check the endpoint")
 
 // transport gives each request a watchdog.
@@ -63,7 +65,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	if request.Method == http.MethodPost && request.ContentLength > 0 {
 		w.timeout *= slowRequestFactor
 	}
-	w.timer = time.AfterFunc(w.timeout, func() { cancel(fmt.Errorf("no answer from %s for %v", request.URL.Host, w.timeout)) })
+	w.timer = time.AfterFunc(w.timeout, func() { cancel(fmt.Errorf("%w from %s for %v", errNoAnswer, request.URL.Host, w.timeout)) })
 	watched := request.WithContext(ctx)
 	if request.Body != nil && request.Body != http.NoBody {
 		watched.Body = requestBody{request.Body, w}

@@ -11,6 +11,7 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -52,9 +53,13 @@ func (s *s3Store) Put(ctx context.Context, name string, content []byte) error {
 	if err := checkNames(name); err != nil {
 		return err
 	}
-	options := minio.PutObjectOptions{DisableContentSha256: true}
+	return s.do(ctx, "writing", name, func() error { return s.put(ctx, name, content, minio.PutObjectOptions{}) })
+}
+
+func (s *s3Store) put(ctx context.Context, name string, content []byte, options minio.PutObjectOptions) error {
+	options.DisableContentSha256 = true
 	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(content), int64(len(content)), contentMD5(content), "", options)
-	return s.explain("writing", name, err)
+	return err
 }
 
 func (s *s3Store) Upload(ctx context.Context, name string, content io.Reader, most int64) error {
@@ -68,9 +73,13 @@ func (s *s3Store) Upload(ctx context.Context, name string, content io.Reader, mo
 	if parts.ended {
 		return s.Put(ctx, name, parts.part)
 	}
-	id, err := s.client.NewMultipartUpload(ctx, s.bucket, s.prefix+name, minio.PutObjectOptions{})
+	var id string
+	err := s.do(ctx, "writing", name, func() (err error) {
+		id, err = s.client.NewMultipartUpload(ctx, s.bucket, s.prefix+name, minio.PutObjectOptions{})
+		return err
+	})
 	if err != nil {
-		return s.explain("writing", name, err)
+		return err
 	}
 	err = s.sendParts(ctx, name, id, parts)
 	if err != nil {
@@ -90,17 +99,23 @@ func (s *s3Store) sendParts(ctx context.Context, name, id string, parts *partRea
 			return s.explain("writing", name, fmt.Errorf("it needs more than %d parts of %d MiB; use a file", maxParts, parts.size>>20))
 		}
 		options := minio.PutObjectPartOptions{DisableContentSha256: true, Md5Base64: contentMD5(parts.part)}
-		stored, err := s.client.PutObjectPart(ctx, s.bucket, key, id, parts.number, bytes.NewReader(parts.part), int64(len(parts.part)), options)
+		var stored minio.ObjectPart
+		err := s.do(ctx, "writing", name, func() (err error) {
+			stored, err = s.client.PutObjectPart(ctx, s.bucket, key, id, parts.number, bytes.NewReader(parts.part), int64(len(parts.part)), options)
+			return err
+		})
 		if err != nil {
-			return s.explain("writing", name, err)
+			return err
 		}
 		sent = append(sent, minio.CompletePart{PartNumber: parts.number, ETag: stored.ETag})
 		if err := parts.next(ctx); err != nil {
 			return err
 		}
 	}
-	_, err := s.client.CompleteMultipartUpload(ctx, s.bucket, key, id, sent, minio.PutObjectOptions{})
-	return s.explain("writing", name, err)
+	return s.do(ctx, "writing", name, func() error {
+		_, err := s.client.CompleteMultipartUpload(ctx, s.bucket, key, id, sent, minio.PutObjectOptions{})
+		return err
+	})
 }
 
 // partReader cuts content into parts.
@@ -139,6 +154,9 @@ func (r *partReader) next(ctx context.Context) error {
 
 func (s *s3Store) DeleteUnfinished(ctx context.Context) error {
 	err := s.abortUploads(ctx, time.Now().Add(-unfinishedAge))
+	if errorCode(err) == minio.AccessDenied {
+		err = errors.New("access denied: allow s3:ListBucketMultipartUploads and s3:AbortMultipartUpload")
+	}
 	return s.explain("deleting unfinished uploads in", "", err)
 }
 

@@ -9,9 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/clusterid"
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/login"
+	"github.com/ringraft/ringraft/internal/replaced"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -29,8 +31,13 @@ import (
 // maxClusterOps is how many cluster operations a node handles at the same time.
 const maxClusterOps = 32
 
-// operationTimeout bounds each of them.
-const operationTimeout = 2 * consensus.WriteTimeout
+// timeoutOf returns the time limit of a cluster operation. A new location of the archive is tried first, and its store may be slow.
+func timeoutOf(o op.Op) time.Duration {
+	if change, ok := o.(op.SetConfig); ok && change.Name == placement.ArchiveSetting {
+		return time.Minute
+	}
+	return 2 * consensus.WriteTimeout
+}
 
 // Config has the dependencies of [New].
 type Config struct {
@@ -82,7 +89,7 @@ func (a *Server) Serve(req op.Request, reply op.Replier) {
 		return
 	}
 	started := a.running.Start(func() {
-		ctx, cancel := context.WithTimeout(a.Context, operationTimeout)
+		ctx, cancel := context.WithTimeout(a.Context, timeoutOf(req.Op))
 		defer cancel()
 		res := a.run(ctx, req)
 		a.logChange(req, res.Err)
@@ -165,6 +172,27 @@ func (a *Server) run(ctx context.Context, req op.Request) op.Result {
 		return a.setConfig(ctx, o, meta.Command{})
 	}
 	return op.Fail(op.Invalid("code", "%s is not served", req.Op.Code()))
+}
+
+// applyIfUnchanged changes a setting or a user, if that is still as in cluster.
+func (a *Server) applyIfUnchanged(ctx context.Context, change op.Op, cluster replaced.Cluster) op.Result {
+	ctx, cancel := context.WithTimeout(ctx, timeoutOf(change))
+	defer cancel()
+	facts := compat.At(cluster.Map.FeatureLevel)
+	var conditions meta.Command
+	if facts.ReplacedValues {
+		conditions.UnchangedAfter = new(cluster.Last())
+	}
+	switch o := change.(type) {
+	case op.SetConfig:
+		return a.setConfig(ctx, o, conditions)
+	case op.SetUser:
+		if facts.UserChanges {
+			conditions.UserBefore = new(access.Find(cluster.Map.Users, o.Account.Name))
+		}
+		return a.setUser(ctx, o, conditions)
+	}
+	return op.Fail(op.Invalid("code", "%s is no part of a configuration", change.Code()))
 }
 
 // setConfig changes a setting. It returns once the groups obey a new limit or policy, so that the client's next write meets it.

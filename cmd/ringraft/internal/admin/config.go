@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -85,7 +86,15 @@ func settingValues(settings []placement.Setting) map[string]string {
 	return values
 }
 
+// archiveTimeout is longer than the nodes may take to try a location of the archive.
+const archiveTimeout = 65 * time.Second
+
 func setConfig(ctx context.Context, cmd *console.Invocation, args []string) error {
+	if args[0] == placement.ArchiveSetting && !cmd.CLI.IsSet("timeout") {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, archiveTimeout)
+		defer cancel()
+	}
 	if err := cmd.Client.SetConfig(ctx, args[0], args[1]); err != nil {
 		return fmt.Errorf("changing %s: %w", args[0], err)
 	}
