@@ -62,6 +62,20 @@ func (s *Store) Put(ctx context.Context, name string, content []byte) error {
 	return s.request(ctx, func() { s.objects[name] = bytes.Clone(content) })
 }
 
+func (s *Store) Create(ctx context.Context, name string, content []byte) error {
+	var found bool
+	err := s.request(ctx, func() {
+		_, found = s.objects[name]
+		if !found {
+			s.objects[name] = bytes.Clone(content)
+		}
+	})
+	if err == nil && found {
+		return fs.ErrExist
+	}
+	return err
+}
+
 func (s *Store) Upload(ctx context.Context, name string, content io.Reader, _ int64) error {
 	all, err := io.ReadAll(content)
 	if err != nil {

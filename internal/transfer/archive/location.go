@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -38,9 +39,21 @@ func OpenOwn(ctx context.Context, store objectstore.Store, cluster string) (*Arc
 
 // Create begins the archive of a cluster that has none. now is in ms since the Unix epoch.
 func Create(ctx context.Context, store objectstore.Store, cluster string, now int64) (*Archive, error) {
+	a, err := createOnce(ctx, store, cluster, now)
+	if errors.Is(err, ErrNoArchive) { // another cluster has just taken the top
+		return createOnce(ctx, store, cluster, now)
+	}
+	return a, err
+}
+
+// createOnce reads the descriptor back. Another node may have won, and a store may ignore the condition of the write.
+func createOnce(ctx context.Context, store objectstore.Store, cluster string, now int64) (*Archive, error) {
 	others, err := OpenAll(ctx, store, Keys{})
 	if err != nil && !errors.Is(err, ErrNoArchive) {
 		return nil, err
+	}
+	if own := others.Index(cluster); own >= 0 {
+		return others[own], nil
 	}
 	for _, other := range others {
 		now = max(now, other.Began+1)
@@ -55,12 +68,19 @@ func Create(ctx context.Context, store objectstore.Store, cluster string, now in
 		return nil, err
 	}
 	text, _ := json.Marshal(a.Descriptor) // never fails
-	return a, a.store.Put(ctx, descriptorName, append(text, '\n'))
+	err = a.store.Create(ctx, descriptorName, append(text, '\n'))
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, err
+	}
+	return OpenOwn(ctx, store, cluster)
 }
 
-// isTaken reports whether the store has a descriptor, or the points of another cluster.
+// isTaken reports whether the store has the descriptor or the points of another cluster.
 func (a *Archive) isTaken(ctx context.Context) (bool, error) {
-	_, err := Open(ctx, a.store, Keys{})
+	top, err := Open(ctx, a.store, Keys{})
+	if err == nil {
+		return top.Cluster != a.Cluster, nil
+	}
 	if !errors.Is(err, ErrNoArchive) {
 		return true, err
 	}

@@ -2,10 +2,14 @@ package archive
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/testkit/memstore"
 	"github.com/ringraft/ringraft/op"
 )
@@ -64,5 +68,33 @@ func TestTheLatestStateIsThatOfTheClusterWithTheData(t *testing.T) {
 		if err == nil && latest.Cluster != c.want || err != nil && (len(c.want) == 2 || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: got %v, %v; want %s", name, latest, err, c.want)
 		}
+	}
+}
+
+func TestClustersThatBeginTogetherEachKeepTheirArchive(t *testing.T) {
+	for delay := range 8 {
+		bubble.Test(t, func(t *testing.T) {
+			store := memstore.New(nil)
+			store.SetFault(func(context.Context) error {
+				time.Sleep(time.Second)
+				return nil
+			})
+			var creating sync.WaitGroup
+			for i, cluster := range []string{"c1", "c2", "c1"} {
+				creating.Go(func() {
+					time.Sleep(time.Duration(i*delay) * 400 * time.Millisecond)
+					created := must(Create(t.Context(), store, cluster, second(1)))
+					time.Sleep(time.Minute)
+					found, err := OpenOwn(t.Context(), store, cluster)
+					if err != nil || found.ID != created.ID {
+						t.Errorf("delay %d: %s has lost its archive %s: %v", delay, cluster, created, err)
+					}
+				})
+			}
+			creating.Wait()
+			if all := must(OpenAll(t.Context(), store, Keys{})); len(all) != 2 {
+				t.Errorf("delay %d: got the archives %v, want two", delay, all)
+			}
+		})
 	}
 }

@@ -35,6 +35,26 @@ func (d *directory) Put(ctx context.Context, name string, content []byte) error 
 }
 
 func (d *directory) Upload(ctx context.Context, name string, content io.Reader, _ int64) error {
+	return d.write(ctx, name, content, os.Rename)
+}
+
+func (d *directory) Create(ctx context.Context, name string, content []byte) error {
+	return d.write(ctx, name, bytes.NewReader(content), renameIfAbsent)
+}
+
+// renameIfAbsent is a plain rename on a file system without hard links.
+func renameIfAbsent(from, to string) error {
+	err := os.Link(from, to)
+	switch {
+	case err == nil:
+		return os.Remove(from)
+	case errors.Is(err, fs.ErrExist):
+		return err
+	}
+	return os.Rename(from, to)
+}
+
+func (d *directory) write(ctx context.Context, name string, content io.Reader, rename func(from, to string) error) error {
 	if err := errors.Join(ctx.Err(), checkNames(name)); err != nil {
 		return err
 	}
@@ -46,7 +66,7 @@ func (d *directory) Upload(ctx context.Context, name string, content io.Reader, 
 	err = d.fill(ctx, file, content)
 	err = cmp.Or(err, file.Close(), ctx.Err())
 	if err == nil {
-		err = os.Rename(file.Name(), d.path(name))
+		err = rename(file.Name(), d.path(name))
 	}
 	if err != nil {
 		return errors.Join(err, d.remove(path.Join(folder, filepath.Base(file.Name()))))

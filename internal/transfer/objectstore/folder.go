@@ -19,6 +19,10 @@ func (s subfolder) Put(ctx context.Context, name string, content []byte) error {
 	return s.Store.Put(ctx, s.folder+name, content)
 }
 
+func (s subfolder) Create(ctx context.Context, name string, content []byte) error {
+	return s.Store.Create(ctx, s.folder+name, content)
+}
+
 func (s subfolder) Upload(ctx context.Context, name string, content io.Reader, most int64) error {
 	return s.Store.Upload(ctx, s.folder+name, content, most)
 }

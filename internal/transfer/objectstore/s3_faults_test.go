@@ -184,3 +184,14 @@ func answering(status int, body string) http.HandlerFunc {
 		fmt.Fprint(w, body)
 	}
 }
+
+func TestCreateWorksWithoutConditionalWrites(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := servedBy(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("If-None-Match") != "" {
+				w.WriteHeader(http.StatusNotImplemented)
+			}
+		})
+		must(t, s.Create(t.Context(), "a", nil))
+	})
+}

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -54,6 +55,27 @@ func (s *s3Store) Put(ctx context.Context, name string, content []byte) error {
 		return err
 	}
 	return s.do(ctx, "writing", name, func() error { return s.put(ctx, name, content, minio.PutObjectOptions{}) })
+}
+
+func (s *s3Store) Create(ctx context.Context, name string, content []byte) error {
+	if err := checkNames(name); err != nil {
+		return err
+	}
+	var ifAbsent minio.PutObjectOptions
+	ifAbsent.SetMatchETagExcept("*")
+	return s.do(ctx, "creating", name, func() error {
+		err := s.put(ctx, name, content, ifAbsent)
+		if refusesConditions(err) {
+			return s.put(ctx, name, content, minio.PutObjectOptions{})
+		}
+		return err
+	})
+}
+
+// refusesConditions reports whether an error can mean that the store does not know If-None-Match.
+func refusesConditions(err error) bool {
+	status := minio.ToErrorResponse(err).StatusCode
+	return status == http.StatusNotImplemented || status == http.StatusBadRequest && !isTransient(err)
 }
 
 func (s *s3Store) put(ctx context.Context, name string, content []byte, options minio.PutObjectOptions) error {

@@ -11,6 +11,9 @@ import (
 type Store interface {
 	// Put stores an object durably, and replaces one of the same name. Readers see all of it or nothing.
 	Put(ctx context.Context, name string, content []byte) error
+	// Create is Put, but an existing object stays, and the error then matches [io/fs.ErrExist]. That object may be the caller's own, after a
+	// lost reply. A store without conditional writes replaces it.
+	Create(ctx context.Context, name string, content []byte) error
 	// Upload is Put for content that is too large for memory. It has at most about so many bytes; 0 means that this is not known.
 	Upload(ctx context.Context, name string, content io.Reader, most int64) error
 	// Get opens an object. The error matches [io/fs.ErrNotExist] only if the store works, and lacks the object.

@@ -38,6 +38,7 @@ func TestS3Conforms(t *testing.T) {
 func conform(t *testing.T, location func(prefix string) string, o Options) {
 	for name, test := range map[string]func(*testing.T, Store){
 		"empty":     conformEmpty,
+		"create":    conformCreate,
 		"put":       conformPut,
 		"list":      conformList,
 		"pages":     conformPages,
@@ -60,6 +61,14 @@ func conformEmpty(t *testing.T, s Store) {
 	must(t, s.Delete(t.Context(), []string{"a/b"}))
 	must(t, s.Delete(t.Context(), nil))
 	must(t, s.DeleteUnfinished(t.Context()))
+}
+
+func conformCreate(t *testing.T, s Store) {
+	must(t, s.Create(t.Context(), "a/b", noise(9)))
+	if err := s.Create(t.Context(), "a/b", noise(5)); !errors.Is(err, fs.ErrExist) {
+		t.Errorf("the second Create: got %v, want %v", err, fs.ErrExist)
+	}
+	wantContent(t, s, "a/b", noise(9))
 }
 
 func conformPut(t *testing.T, s Store) {
