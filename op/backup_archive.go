@@ -68,4 +68,7 @@ type ArchiveStatus struct {
 	// Leads is for how many groups the node uploads. Each has a base of the time OldestBase, or a later one.
 	Leads      int   `codec:"leads,omitempty"`
 	OldestBase int64 `codec:"oldest_base,omitempty"`
+
+	// Lag is how many ms of writes the archive may lack, while this node uploads the log of the only group. It is 0 up to release 1.4.
+	Lag int64 `codec:"lag,omitempty"`
 }

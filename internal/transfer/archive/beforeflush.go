@@ -256,15 +256,17 @@ func (r *Reader) beforeFlush(ctx context.Context, f *Flush) (in *Instant, err er
 }
 
 func (r *Reader) atPointOf(ctx context.Context, f *Flush) (*Instant, error) {
+	previous := cmp.Or(f.previous, new(Flush))
 	for _, name := range slices.Backward(r.catalog.points) {
-		if name.Reason != op.PointFlush || name.Time > f.Time+noteSkew || name.Time <= max(f.previous, f.Time-flushDelay) {
+		if name.Reason != op.PointFlush || name.Time > f.Time+noteSkew || name.Time <= max(previous.Time, f.Time-flushDelay) {
 			continue
 		}
 		p, err := r.loadPoint(ctx, name)
 		if err != nil && !isDamage(err) {
 			return nil, err
 		}
-		if err == nil && p.precedes(f) {
+		isOfPrevious := len(previous.notes) > 0 && p.precedes(previous) // its clock was ahead, and f may have no point
+		if err == nil && p.precedes(f) && !isOfPrevious {
 			return r.offeredInstant(ctx, p.Time)
 		}
 	}

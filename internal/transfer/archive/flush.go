@@ -30,7 +30,7 @@ const (
 )
 
 // notesAtOnce is how many notes are stored at the same time.
-const notesAtOnce = 16
+const notesAtOnce = 64
 
 const (
 	highCounts = "db%d_%s" // the counts of a flush of a high database
@@ -145,7 +145,7 @@ type Flush struct {
 	KeyByKey bool
 
 	notes    []flushNote // none if only its point is known
-	previous int64       // the time of the flush before it
+	previous *Flush      // of any database, or nil
 }
 
 // Emptied returns the databases that may have lost keys.
@@ -252,7 +252,7 @@ func joinFlushes(notes []flushNote, points []PointName) (flushes []*Flush) {
 	}
 	slices.SortStableFunc(flushes, func(a, b *Flush) int { return cmp.Compare(a.Time, b.Time) })
 	for i := 1; i < len(flushes); i++ {
-		flushes[i].previous = flushes[i-1].Time
+		flushes[i].previous = flushes[i-1]
 	}
 	return slices.DeleteFunc(flushes, func(f *Flush) bool { return len(f.Emptied()) == 0 || f.Time < points[0].Time-noteSkew })
 }

@@ -12,8 +12,11 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// maxAge is how old the newest restore point may be without a warning. A healthy cluster makes several in that time, even if it is idle.
-const maxAge = 2 * time.Minute
+// These are the losses that docs/backup.md allows.
+const (
+	maxAge = time.Minute     // of the newest restore point. Even an idle cluster makes two in that time
+	maxLag = 5 * time.Second // of the log of a cluster's only group
+)
 
 // gapLife is how long a gap is a warning.
 const gapLife = time.Hour
@@ -59,8 +62,15 @@ func Summarize(nodes []op.NodeStatus) *Summary {
 		return cmp.Or(cmp.Compare(a.Archive.Newest, b.Archive.Newest), cmp.Compare(Age(a), Age(b)))
 	})
 	s := &Summary{Location: best.Archive.Location, Newest: best.Archive.Newest, AgeMillis: Age(best).Milliseconds(), Warnings: []string{}}
-	if Age(best) > maxAge {
+	var lag time.Duration
+	for _, node := range archiving {
+		lag = max(lag, time.Duration(node.Archive.Lag)*time.Millisecond)
+	}
+	switch {
+	case Age(best) > maxAge:
 		s.warn("the archive is behind, %s: check the store and the nodes' logs", s.describeAge())
+	case lag > maxLag && s.Newest != 0:
+		s.warn("the archive is behind, it lacks over %v of writes: check the speed of the store", maxLag)
 	}
 	s.checkUploads(archiving)
 	if len(others) > 0 {

@@ -36,11 +36,11 @@ func TestSummaryHasTheAgeAndWarnings(t *testing.T) {
 		age           int64    // seconds
 		warnings      []string // a part of each
 	}{
-		"the newest point counts": {archiving("n1", 900), archiving("n2", 120), 120, nil},
+		"the newest point counts": {archiving("n1", 900), archiving("n2", 60), 60, nil},
 		"a clock is behind":       {good, archiving("n2", -3), 0, nil},
 		"a node is down":          {good, op.NodeStatus{Node: "n2", State: "down"}, 5, nil},
 		"a new cluster":           {waiting("n1", 3), waiting("n2", 4), 4, nil},
-		"a restart hides nothing": {waiting("n1", 1), archiving("n2", 121), 121, []string{"behind, the newest restore point is 2m1s old"}},
+		"a restart hides nothing": {waiting("n1", 1), archiving("n2", 61), 61, []string{"behind, the newest restore point is 1m1s old"}},
 		"never a point":           {waiting("n1", 1), waiting("n2", 600), 600, []string{"behind, no restore point"}},
 		"uploads fail":            {good, failing, 5, []string{"fail on n2: access denied"}},
 		"only some nodes archive": {good, op.NodeStatus{Node: "n2", State: "up"}, 5, []string{"no archive is set on n2:"}},

@@ -83,7 +83,8 @@ func (c *coordinator) hear(ctx context.Context, last time.Time) time.Time {
 }
 
 // addPoint marks the present instant, and queues it for the store. If the groups cannot be marked before a flush or the like, the
-// archive still gets its time. So before-flush never means an earlier flush. master is that of a partial flush, or "".
+// archive still gets its time. So before-flush never means an earlier flush. master is that of a partial flush, or "". The time is 0 for a
+// flush that gets no point.
 func (c *coordinator) addPoint(ctx context.Context, reason, master string) (time int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, markPatience)
 	defer cancel()
@@ -96,6 +97,9 @@ func (c *coordinator) addPoint(ctx context.Context, reason, master string) (time
 	if c.flush.continuesWith(master) {
 		c.flush.add(master)
 		return c.flush.point, nil
+	}
+	if reason == op.PointFlush && !c.queue.takesFlushPoint() {
+		return 0, nil
 	}
 	p, keys, err := c.mark(ctx)
 	for err != nil && tasks.Pause(ctx, 2*pollPause) { // a split or a backup is in the way only for a moment

@@ -116,6 +116,9 @@ func (d *destination) status() op.ArchiveStatus {
 			status.OldestBase = p.Base.Time
 		}
 		status.Leads++
+		if since := r.pending.Load(); since != 0 && len(d.cluster.Map().Groups) == 1 {
+			status.Lag = d.cluster.Now() - since
+		}
 	}
 	return status
 }

@@ -19,6 +19,8 @@ import (
 const (
 	// queueBytes bounds the memory of the points that wait for the store. That is over a week of a small cluster.
 	queueBytes = 8 << 20
+	// maxFlushPoints bounds the points of flushes that a periodic point waits behind. The log tells of further flushes.
+	maxFlushPoints = 16
 	// uploadPatience is how long a point or a base waits for a log, before that counts as a problem.
 	uploadPatience = 30 * time.Second
 )
@@ -75,6 +77,18 @@ func (q *pointQueue) add(p queuedPoint) {
 	q.bytes += p.bytes
 	q.waiting.Add(1)
 	q.added.Send()
+}
+
+func (q *pointQueue) takesFlushPoint() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waiting := 0
+	for i := range q.points {
+		if q.points[i].Reason == op.PointFlush {
+			waiting++
+		}
+	}
+	return waiting < maxFlushPoints
 }
 
 func (q *pointQueue) dequeue() (p queuedPoint, ok bool) {

@@ -37,7 +37,9 @@ type replica struct {
 	hurry tasks.Signal
 	heard time.Time // when progress was last known to be current. followLog owns it
 
-	uploads atomic.Bool   // it leads its group
+	uploads atomic.Bool // it leads its group
+	// pending is a cluster time in ms. The store lacks entries, but none from before it. It is 0 between two uploads.
+	pending atomic.Int64
 	turn    chan struct{} // is full while its log is uploaded
 
 	mu       sync.Mutex

@@ -28,12 +28,18 @@ type logUploader struct{ *replica }
 func (u *logUploader) run(ctx context.Context) {
 	task := fmt.Sprintf("the log of group %d", u.log.Group())
 	defer u.health.report(ctx, task, nil)
+	defer u.pending.Store(0)
+	complete := u.cluster.Now() // the store has all entries up to then
 	for hurried := true; ctx.Err() == nil; {
 		period := groupPeriod
 		if u.log.Sole() {
 			period = solePeriod
 		}
 		next := time.Now().Add(period)
+		began := u.cluster.Now()
+		if u.current().End.Index < u.lastApplied().Index {
+			u.pending.Store(complete)
+		}
 		err := u.catchUp(ctx, hurried)
 		if errors.Is(err, archive.ErrNoArchive) {
 			err = nil // the coordinator creates it, or reports that this node does not see it
@@ -43,6 +49,8 @@ func (u *logUploader) run(ctx context.Context) {
 			tasks.Pause(ctx, retryPause)
 			continue
 		}
+		complete = began
+		u.pending.Store(0)
 		await(ctx, u.hurry, time.Until(next))
 		hurried = time.Now().Before(next)
 	}

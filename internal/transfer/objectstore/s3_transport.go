@@ -41,7 +41,7 @@ func newTransport(caBundle string) (*transport, error) {
 		DialContext:         (&net.Dialer{Timeout: stallTimeout}).DialContext,
 		TLSHandshakeTimeout: stallTimeout,
 		IdleConnTimeout:     time.Minute,
-		MaxIdleConnsPerHost: 16,
+		MaxIdleConnsPerHost: 64,
 		DisableCompression:  true,
 	}
 	if caBundle != "" {

@@ -52,11 +52,13 @@ type ArchiveConfig struct {
 // Archive serves restore points. It implements [source.Cluster].
 type Archive struct {
 	ArchiveConfig
+
+	flushPoints flushPoints
 }
 
 // NewArchive attaches the archiver to the node.
 func NewArchive(c ArchiveConfig) *Archive {
-	ar := &Archive{ArchiveConfig: c}
+	ar := &Archive{ArchiveConfig: c, flushPoints: flushPoints{full: map[string]time.Time{}}}
 	if c.Archiver != nil {
 		c.Archiver.Attach(ar)
 	}
@@ -153,8 +155,17 @@ func (ar *Archive) pointBefore(ctx context.Context, reason string) {
 	}
 }
 
-// PointBeforeFlush adds a restore point, if the node has an archive.
+// PointBeforeFlush adds a restore point, if the node has an archive. It slows down frequent flushes instead.
 func (ar *Archive) PointBeforeFlush(ctx context.Context, o op.BeginFlush) {
+	if !ar.active() {
+		return
+	}
+	getsPoint := ar.flushPoints.take(o.Command)
+	if !getsPoint {
+		notes := time.Duration(len(ar.CurrentMap().Groups))
+		tasks.Pause(ctx, min(notes*delayPerNote, maxFlushDelay))
+		return
+	}
 	reason := op.PointFlush
 	if strings.HasSuffix(o.Command, op.AtOneMaster) {
 		reason = source.PartialFlush

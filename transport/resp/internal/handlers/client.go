@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/budget"
@@ -41,6 +42,8 @@ type Config struct {
 type Server struct {
 	cfg  Config
 	uses frequency.Table // counts only under an LFU policy
+
+	flushTurns sync.Map // by command.DB, a channel that is full while a flush begins
 }
 
 // NewServer returns a server.

@@ -92,13 +92,26 @@ func (f *flusher) begin(ctx context.Context) (done bool, err error) {
 		if host, _, err := net.SplitHostPort(o.Client); err == nil {
 			o.Client = host
 		}
-		res := cluster.Do(ctx, o, f.node)
+		res := f.doInTurn(ctx, o)
 		if res.Err != nil {
 			return false, wire.ErrorOf(res.Err)
 		}
 		err = op.DecodeDetail(res.Detail, &f.rules)
 	}
 	return true, err
+}
+
+// doInTurn keeps the connections of one tenant from taking all of the node's places for cluster operations.
+func (f *flusher) doInTurn(ctx context.Context, o op.BeginFlush) op.Result {
+	stored, _ := f.client.server.flushTurns.LoadOrStore(f.db, make(chan struct{}, 1))
+	turn := stored.(chan struct{})
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+		return f.client.server.cfg.Cluster.Do(ctx, o, f.node)
+	case <-ctx.Done():
+		return op.Fail(op.Unavailable("other flushes of this database are still waiting; try again"))
+	}
 }
 
 func (f *flusher) keeps(key []byte) bool {
