@@ -18,7 +18,8 @@ import (
 // Number is the epoch of the last change of the cluster map by which the group has lost slots. Other groups tell of these since.
 //
 // Version is the index of a [Flush] whose events have not all come, or 0. Its keys are gone already. Meanwhile, a request for a prefix
-// without Wait is always Found, so it proves nothing to a cache.
+// without Wait is always Found, so it proves nothing to a cache. Unless it is empty, Value then has a byte that is 1 if there are more events
+// at once, and the flushed databases with two bytes each, in big-endian order.
 type Follow struct {
 	OnSlot uint16 // one of the group
 	Key    []byte
@@ -191,12 +192,28 @@ type Events struct {
 	Gone    bool   // some are no longer there; Next is in front of the oldest that are
 	Change  uint64 // the epoch of the last change of the cluster map by which the group has lost slots, or 0
 	Flush   uint64 // the index of a flush whose events have not all come, or 0
+	// Flushed are the databases of that flush, and of earlier ones whose events have not all come. It is nil for all.
+	Flushed []int
 }
 
 func (o Follow) Read(v View) Result {
 	e := v.Events(o)
 	more := e.More || e.Flush != 0 && o.Prefix && o.Wait == 0
-	return Result{Unmet: e.Gone, Found: more, Version: e.Flush, Next: e.Next.Append(nil), Number: int64(e.Change), Detail: e.Encoded}
+	return Result{Unmet: e.Gone, Found: more, Version: e.Flush, Next: e.Next.Append(nil), Number: int64(e.Change), Detail: e.Encoded, Value: e.encodeFlushed()}
+}
+
+func (e Events) encodeFlushed() []byte {
+	if len(e.Flushed) == 0 {
+		return nil
+	}
+	b := []byte{0}
+	if e.More {
+		b[0] = 1
+	}
+	for _, db := range e.Flushed {
+		b = binary.BigEndian.AppendUint16(b, uint16(db))
+	}
+	return b
 }
 
 func (o Follow) Awaits(res *Result) (c Change, most int64, waits bool) {

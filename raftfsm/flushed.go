@@ -150,6 +150,19 @@ func (f *flushedRecords) index() uint64 {
 	return f.Index
 }
 
+// markedDatabases returns nil without a flush, and after one of all databases.
+func (f *flushedRecords) markedDatabases() (marked []int) {
+	if f == nil || f.Stamps[mediaClass] != 0 {
+		return nil
+	}
+	for db := range database.Count {
+		if f.Stamps[db] != 0 {
+			marked = append(marked, db)
+		}
+	}
+	return marked
+}
+
 // flushFilter removes what is flushed from the slots of a snapshot. It needs them in ascending order.
 type flushFilter struct{ flushed *flushedRecords }
 

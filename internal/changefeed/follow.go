@@ -2,6 +2,7 @@ package changefeed
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"time"
 
@@ -17,6 +18,9 @@ type Page struct {
 	Gap    bool       // the replica no longer has all events behind the cursor
 	// Flush is the log index of a flush whose events have not all come, or 0.
 	Flush uint64
+	// Flushed are the databases that it may concern, or nil for all. With them, Drained says that only events of flushed keys are missing.
+	Flushed []int
+	Drained bool
 	// SlotsLost is the epoch of the last cluster map by which the group has lost slots, or 0.
 	SlotsLost uint64
 }
@@ -34,10 +38,17 @@ func PageOf(res op.Result) (Page, error) {
 	if err != nil {
 		return Page{}, err
 	}
-	return Page{
+	page := Page{
 		Events: events, Bytes: len(res.Detail), Next: next,
 		More: res.Found, Gap: res.Unmet, Flush: res.Version, SlotsLost: uint64(res.Number),
-	}, nil
+	}
+	if len(res.Value) > 0 {
+		page.Drained = res.Value[0] == 0
+		for rest := res.Value[1:]; len(rest) >= 2; rest = rest[2:] {
+			page.Flushed = append(page.Flushed, int(binary.BigEndian.Uint16(rest)))
+		}
+	}
+	return page, nil
 }
 
 // GapPolicy says how [Follow] continues after a gap.

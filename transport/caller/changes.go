@@ -25,6 +25,12 @@ type Listener interface {
 	Miss(group uint64)
 }
 
+// flushListener is a Listener that can drop the values of single databases. For any other, a flush is a Miss.
+type flushListener interface {
+	// Flushed says that values of some databases are gone, if they were read up to a log index.
+	Flushed(index uint64, databases []int)
+}
+
 // Patience says how old copies of values may get.
 type Patience struct {
 	// Deaf is how long nobody may be able to say that all changes were heard. Then comes Miss.
@@ -185,7 +191,7 @@ func (x *hearing) hear(ctx context.Context, from op.Cursor, complete time.Time) 
 // provenFeed is a feed without a gap. Some of its reads prove that the replica is recent.
 type provenFeed struct {
 	*hearing
-	since    uint64    // the log index of its first cursor
+	since    uint64    // the listener has no value from before a flush below this log index
 	complete time.Time // the listener has all changes until then
 	asked    time.Time // when the last read began
 }
@@ -205,12 +211,17 @@ func (f *provenFeed) readNext(ctx context.Context, at changefeed.Attempt) (chang
 }
 
 func (f *provenFeed) handle(ctx context.Context, _ changefeed.Attempt, page changefeed.Page) error {
+	listener, dropsDatabases := f.listener.(flushListener)
 	if page.Flush != 0 && page.Flush >= f.since {
-		return changefeed.ErrGap
+		if !dropsDatabases || page.Flushed == nil {
+			return changefeed.ErrGap
+		}
+		listener.Flushed(page.Flush, page.Flushed)
+		f.since = page.Flush + 1
 	}
 	f.listener.Changed(f.group, page.Events)
 	proves := f.needsProof()
-	proven := proves && !page.More && f.allTold(page.SlotsLost)
+	proven := proves && (!page.More || page.Drained) && f.allTold(page.SlotsLost)
 	if proven {
 		f.complete = f.asked.Add(-f.beat())
 		f.listener.Complete(f.group, f.complete)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -15,12 +16,13 @@ const maxDeaf = 5 * time.Second
 
 // feed is the caller.Listener of one group. The table's lock guards it.
 type feed struct {
-	table  *Table
-	ctx    context.Context // ends under the table's lock, when the feed is removed
-	stop   context.CancelFunc
-	begun  chan struct{} // closed once it has heard the group
-	heard  *caller.Heard // nil during a gap
-	needed time.Time     // when a client last needed it
+	table   *Table
+	ctx     context.Context // ends under the table's lock, when the feed is removed
+	stop    context.CancelFunc
+	begun   chan struct{}  // closed once it has heard the group
+	heard   *caller.Heard  // nil during a gap
+	needed  time.Time      // when a client last needed it
+	flushes map[int]uint64 // by database: the log index of the last flush that Flushed has told of
 }
 
 // beginLocked notes that all changes from a log index on will be heard.
@@ -99,11 +101,49 @@ func (f *feed) Miss(uint64) {
 	x.tell(x.dropAllLocked())
 }
 
-// flushed tells the node's clients to drop what they have.
-func (x *Table) flushed() {
+// Flushed is called for a flush whose events come late.
+func (f *feed) Flushed(index uint64, databases []int) {
+	x := f.table
 	x.mu.Lock()
+	if f.flushes == nil {
+		f.flushes = map[int]uint64{}
+	}
+	for _, db := range databases {
+		f.flushes[db] = index
+	}
+	x.tell(x.dropDatabasesLocked(databases))
+}
+
+// coversLocked reports whether no change and no flush has come after a read.
+func (f *feed) coversLocked(read Read) bool {
+	db, _ := database.Split(read.Key)
+	return read.Index > f.flushes[db] && f.heard.Current(read.Key, read.Index, read.Version)
+}
+
+// flushed follows a flush by a client of this node.
+func (x *Table) flushed(flushed database.Set) {
+	x.mu.Lock()
+	if db, single := flushed.Single(); single {
+		x.tell(x.dropDatabasesLocked([]int{db}))
+		return
+	}
 	x.tell(x.dropAllLocked())
 }
+
+// dropDatabasesLocked is dropAllLocked for the clients whose users have one of some databases.
+func (x *Table) dropDatabasesLocked(databases []int) map[*Client][][]byte {
+	told := map[*Client][][]byte{}
+	for t := range x.clients {
+		if (len(t.keys) > 0 || t.Broadcast) && slices.ContainsFunc(databases, t.uses) {
+			told[t] = [][]byte{}
+			x.drop(t)
+		}
+	}
+	return told
+}
+
+// uses also covers keys that the client has read as another user.
+func (t *Client) uses(db int) bool { return t.user.UsesDatabase(db) || t.databases[db] }
 
 // dropAllLocked forgets the keys of all clients, and returns the messages about that.
 func (x *Table) dropAllLocked() map[*Client][][]byte {

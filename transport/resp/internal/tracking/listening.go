@@ -158,7 +158,7 @@ func (l *listening) coversLocked(t *Client, group uint64, read Read) bool {
 	if read.Index == 0 || t.Broadcast && !t.hearsAllOf(group) {
 		return false
 	}
-	return l.needLocked(group, read.Index).heard.Current(read.Key, read.Index, read.Version)
+	return l.needLocked(group, read.Index).coversLocked(read)
 }
 
 // AwaitFeeds returns when the present feeds have begun, or ctx ends. The table must have a client.

@@ -1,9 +1,11 @@
 package tracking
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -16,7 +18,7 @@ type Step struct {
 	reads    map[string]Read // the keys that the client may keep
 	mayWrite [][]byte
 	written  []Read // see Table.Wrote
-	flushed  bool
+	flushed  []database.Set
 }
 
 // Begin returns a step of commands that may write some keys. It must be finished.
@@ -92,7 +94,8 @@ func (s *Step) noteLocked(o op.Op, index uint64, res *op.Result) {
 	keyed, hasKeys := o.(op.Keyful)
 	switch {
 	case o.Code() == op.CodeFlush:
-		s.flushed = true
+		flush := o.(op.Flush)
+		s.flushed = append(s.flushed, database.Set{Low: flush.Databases, High: flush.HighDatabase})
 	case !op.Has(o, op.ReadOnly):
 		s.noteWriteLocked(o, res)
 	case o.Code() == op.CodeMGet, o.Code() == op.CodeMStat:
@@ -170,7 +173,7 @@ func (s *Step) Finish() {
 	if len(s.mayWrite)+len(s.written) > 0 {
 		s.table.Wrote(s.client, s.mayWrite, s.written)
 	}
-	if s.flushed {
-		s.table.flushed()
+	for _, databases := range slices.Compact(s.flushed) { // each group has its own operation
+		s.table.flushed(databases)
 	}
 }

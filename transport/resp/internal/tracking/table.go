@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -50,7 +51,7 @@ func (x *Table) Wait() { x.followers.Wait() }
 
 // NewClient returns a client for [Table.Set].
 func NewClient(user *access.User, memory *budget.Account) *Client {
-	return &Client{user: user, keys: map[string]State{}, writes: map[string]*ownWrite{}, served: map[uint64]bool{}, memory: budget.Part{Account: memory}}
+	return &Client{user: user, keys: map[string]State{}, writes: map[string]*ownWrite{}, served: map[uint64]bool{}, databases: map[int]bool{}, memory: budget.Part{Account: memory}}
 }
 
 // Client is a client that has CLIENT TRACKING on.
@@ -68,7 +69,8 @@ type Client struct {
 	writes map[string]*ownWrite // by key
 	served map[uint64]bool      // by group: the last answers of Serves
 
-	confirmed bool // see Table.Confirm; under the table's lock
+	databases map[int]bool // in which it has had keys
+	confirmed bool         // see Table.Confirm; under the table's lock
 }
 
 const (
@@ -140,6 +142,8 @@ func (x *Table) keep(t *Client, slot uint16, s Read) {
 	}
 	name := string(s.Key)
 	t.keys[name] = s.State
+	db, _ := database.Split(s.Key)
+	t.databases[db] = true
 	keepers := x.keepers[name]
 	if len(keepers) == 0 {
 		x.keysInSlot[slot]++
