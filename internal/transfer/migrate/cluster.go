@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,7 +32,8 @@ type Cluster struct {
 	db     int          // the only one that scans see, or allDatabases
 
 	evictions *transfer.Evictions
-	evicts    bool // evictions are counted, and end no import
+	evicts    bool      // evictions are counted, and end no import
+	exempting sync.Once // see exemptJournals
 }
 
 // OpenCluster finds the nodes' ports for Redis clients, unless login has an address. note gets messages for the user, from any goroutine.

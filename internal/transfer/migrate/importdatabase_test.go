@@ -80,3 +80,16 @@ func TestACacheAtItsQuotaEndsNoImportBesideIt(t *testing.T) {
 		t.Errorf("got %+v and %v, want 3 keys and no evictions", counts, err)
 	}
 }
+
+func TestAFullQuotaInTheJournalsDatabaseStopsNoImport(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	c.do("SELECT", journalDB)
+	for i := range 40 {
+		c.do("SET", i, strings.Repeat("x", rule.MinQuota/8))
+	}
+	mustSucceed(t, c.open().client.SetRule(t.Context(), rule.Rule{Prefix: "@db15:", Evict: "never", MaxBytes: rule.MinQuota}, true))
+	mustSucceed(t, c.load(Import{Into: &Destination{DB: 5}}, dumpOf(stringParts("a", 2)...)))
+	c.wantNotes("added a rule")
+	c.want("40", "DBSIZE")
+}

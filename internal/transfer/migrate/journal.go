@@ -15,9 +15,11 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // This file makes batches of commands happen exactly once. A batch is a transaction that watches and updates a hash with its number.
@@ -156,6 +158,7 @@ func (j *journal) claim(ctx context.Context, decide func() error) (err error) {
 		if err := decide(); err != nil {
 			return err
 		}
+		j.cluster.exemptJournals(ctx)
 		j.Owner = rand.Text()
 		err = j.commit(ctx, newCommand(journalDB, "HDEL", j.name, "finish"))
 		j.finish = false
@@ -165,6 +168,25 @@ func (j *journal) claim(ctx context.Context, decide func() error) (err error) {
 		tasks.Pause(ctx, beat/10)
 	}
 	return err
+}
+
+// exemptJournals gives the journals a rule of their own if they would count for a tenant's quota. That could refuse or evict them. The rule
+// stays, since other imports may be running.
+func (c *Cluster) exemptJournals(ctx context.Context) {
+	prefix := Key{journalDB, journalName}.native()
+	i := rulematch.Find([]byte(prefix), c.placed.Rules)
+	if i == rulematch.None || c.placed.Rules[i].MaxBytes == 0 {
+		return
+	}
+	c.exempting.Do(func() {
+		err := retry(ctx, func() error { return c.client.SetRule(ctx, rule.Rule{Prefix: prefix, Evict: "never"}, true) })
+		if err != nil {
+			c.note(fmt.Sprintf("the progress needs room in the quota of database %d, since it cannot get a rule of its own: %v", journalDB, err))
+			return
+		}
+		c.note(fmt.Sprintf("added a rule for %s, so that the progress counts for no quota. The rule stays for later imports, and "+
+			"ringraft rule list shows it", database.Quote(prefix)))
+	})
 }
 
 // commit runs commands, and stores the progress with them.

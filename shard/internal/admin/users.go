@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/login"
+	"github.com/ringraft/ringraft/internal/rightscheck"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -56,10 +57,18 @@ func (a *Server) setUser(ctx context.Context, o op.SetUser, c meta.Command) op.R
 	for _, secret := range o.Account.Secrets {
 		a.Verifiers.Add(login.Secret(secret))
 	}
+	before := access.Find(a.Map().Users, o.Account.Name)
+	change := a.changeEverywhere
 	if a.onlyGrants(o, c.UserBefore) {
-		return a.changeAtFastNodes(ctx, c)
+		change = a.changeAtFastNodes
 	}
-	return a.changeEverywhere(ctx, c)
+	res := change(ctx, c)
+	if res.Err == nil && !res.Unmet && !o.Remove {
+		for _, warning := range rightscheck.Change(before, o.Account) {
+			a.Log.Warn("a user "+warning, "user", o.Account.Name)
+		}
+	}
+	return res
 }
 
 // onlyGrants reports whether a change takes no right from anybody. The first user ends the access without a login, and a new secret can

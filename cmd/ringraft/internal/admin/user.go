@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/rightscheck"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -43,6 +44,9 @@ Examples:
 				Name: "set", Usage: "change a user's permissions", ArgsUsage: "NAME",
 				Description: `The given rights and limits replace the previous ones. The secrets stay. With --off, the user is
 disabled and cannot log in. It takes effect at once, even on open connections.
+
+Turning a user off or on keeps its ACL rules for databases, channels and commands. Any other
+change removes them, and says so.
 
 With --create, a new user gets no secret, and logs in with a certificate. So scripts can repeat
 the command.
@@ -158,12 +162,45 @@ func changeUser(ctx context.Context, cmd *console.Invocation, args []string) err
 	if err != nil {
 		return err
 	}
-	return cmd.Client.ChangeUser(ctx, a.Name, func(old access.Account) (op.SetUser, error) {
+	var warnings []string
+	err = cmd.Client.ChangeUser(ctx, a.Name, func(old access.Account) (op.SetUser, error) {
 		if old.Name == "" && !cmd.CLI.Bool("create") {
 			return op.SetUser{}, noUser(a.Name)
 		}
-		return op.SetUser{Account: a}, nil
+		next := a
+		if (old.Off || a.Off) && a.May&access.Admin == 0 {
+			next.Rights = withRestrictions(a.Rights, old.Rights)
+		}
+		warnings = rightscheck.Change(old, next)
+		if old.Off && !next.Off {
+			warnings = append(warnings, "is enabled again")
+		}
+		return op.SetUser{Account: next}, nil
 	})
+	if err == nil || errors.Is(err, client.ErrUnknownOutcome) {
+		warnOfUser(cmd, a.Name, warnings)
+	}
+	return err
+}
+
+// withRestrictions adds the ACL rules for databases, channels and commands, which no flag can repeat.
+func withRestrictions(given, old access.Rights) access.Rights {
+	given.Databases = old.Databases
+	given.OwnDatabases = old.OwnDatabases
+	given.Channels = old.Channels
+	given.ChannelPatterns = old.ChannelPatterns
+	given.OwnChannels = old.OwnChannels
+	given.Commands = old.Commands
+	if len(old.Commands) > 0 && given.May == 0 { // the allowed commands need these
+		given.May = old.May &^ access.Admin
+	}
+	return given
+}
+
+func warnOfUser(cmd *console.Invocation, name string, warnings []string) {
+	for _, warning := range warnings {
+		cmd.Note("ringraft: the user %s %s", console.Quoted(name), warning)
+	}
 }
 
 // withLimitFlags returns limits with the changes of the command line.
@@ -232,6 +269,7 @@ func listUsers(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	users := make([]user, len(all))
 	for i, a := range all {
 		users[i] = user{a, a.May.Names()}
+		warnOfUser(cmd, a.Name, rightscheck.Risks(a))
 	}
 	if cmd.JSON {
 		return cmd.PrintJSON(users)

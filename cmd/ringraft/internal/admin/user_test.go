@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/testkit/proxy"
+	"github.com/ringraft/ringraft/internal/testkit/redisconn"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )
@@ -73,7 +74,7 @@ func TestUsersDoWhatTheyMay(t *testing.T) {
 		t.Errorf("the users are %s", o.Out)
 	}
 	ops.Run(t, "user", "set", "ops", "--may", "admin", "--max-rate", "5").Check(t, console.ExitUsage, "", "has no limits")
-	ops.Run(t, "user", "set", "shop", "--off").Check(t, console.ExitDone, "", "")
+	ops.Run(t, "user", "set", "shop", "--off").Check(t, console.ExitDone, "", "has lost a limit")
 	shop.Run(t, "get", "shop:1").Check(t, console.ExitFailed, "", "wrong name or secret")
 	ops.Run(t, "user", "set", "news", "--writes", "news:").Check(t, console.ExitNotFound, "", "not found")
 	for range 2 {
@@ -98,4 +99,19 @@ func TestASecretThatMayBeValidIsPrinted(t *testing.T) {
 	if o := s.Run(t, "user", "add", "ops", "--may", "admin"); o.Code != console.ExitUnknown || !strings.HasPrefix(o.Out, "rr_") {
 		t.Errorf("%+v; want an unknown outcome, and the secret", o)
 	}
+}
+
+func TestUserSetKeepsATenantsRulesOrSaysThatItDoesNot(t *testing.T) {
+	t.Parallel()
+	cluster := server.NewLocal(t, server.LocalConfig{})
+	secret, _ := access.NewSecret()
+	ops := asUser(&clitest.Shell{Env: map[string]string{"RINGRAFT_ENDPOINTS": cluster.Endpoints()[0]}}, "default", secret)
+	redis := redisconn.Dial(t, cluster.Redis()[0])
+	redis.Must(t, "CONFIG", "SET", "requirepass", secret)
+	redis.Must(t, "ACL", "SETUSER", "shop", "on", "~*", "&shop:*", "+@all", "-keys", "db=15")
+	before := ops.Run(t, "user", "list", "-o", "json").Out
+	ops.Run(t, "user", "set", "shop", "--writes", "*", "--off").Check(t, console.ExitDone, "", "")
+	ops.Run(t, "user", "set", "shop", "--writes", "*").Check(t, console.ExitDone, "", "enabled again")
+	ops.Run(t, "user", "list", "-o", "json").Check(t, console.ExitDone, before, "has database 15")
+	ops.Run(t, "user", "set", "shop", "--writes", "*").Check(t, console.ExitDone, "", "no longer limited to its databases")
 }

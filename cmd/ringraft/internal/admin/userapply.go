@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/rightscheck"
 	"github.com/ringraft/ringraft/internal/sys/strictjson"
 	"github.com/ringraft/ringraft/internal/textfile"
 	"github.com/ringraft/ringraft/op"
@@ -110,6 +111,7 @@ func readUserPatches(con *console.Console, path string) ([]userPatch, error) {
 var errUnchanged = errors.New("the user is unchanged")
 
 func (p userPatch) store(ctx context.Context, cmd *console.Invocation, secrets []access.Secret) error {
+	var warnings []string
 	err := cmd.Client.ChangeUser(ctx, p.Name, func(old access.Account) (op.SetUser, error) {
 		next, err := p.applyTo(old)
 		switch {
@@ -120,9 +122,13 @@ func (p userPatch) store(ctx context.Context, cmd *console.Invocation, secrets [
 		case p.Remove, secrets == nil && next.Same(old):
 			return op.SetUser{}, errUnchanged
 		}
+		warnings = rightscheck.Change(old, next)
 		next.Secrets = secrets
 		return op.SetUser{Account: next, Revoke: secrets != nil}, nil
 	})
+	if err == nil {
+		warnOfUser(cmd, p.Name, warnings)
+	}
 	if errors.Is(err, errUnchanged) {
 		return nil
 	}
