@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/certs"
@@ -45,10 +46,23 @@ func (s *session) requireAdmin() error {
 		u = users.WithoutSecret("default")
 	}
 	switch {
-	case u.MayAll():
+	case u.MayAll(), allowsFailover(u.ForRedis().Commands()):
 		return nil
 	case u.Name() == "":
 		return wire.Error("NOAUTH Authentication required.")
 	}
 	return wire.NoPermission(access.Admin)
+}
+
+// allowsFailover reports whether ACL rules allow the command by its name. A category is not enough, since tenants have +@all.
+func allowsFailover(rules []string) bool {
+	for _, rule := range slices.Backward(rules) {
+		switch rule {
+		case "+sentinel", "+sentinel|failover":
+			return true
+		case "-sentinel", "-sentinel|failover", "-@all", "-@admin", "-@dangerous", "-@slow":
+			return false
+		}
+	}
+	return false
 }

@@ -132,13 +132,23 @@ func (r *aclRules) addCommand(rule string) string {
 		abilityCategories[name](r, rule[0] == '+')
 	case category && !slices.Contains(command.Categories(), name):
 		return "see ACL CAT for the categories"
-	case !category && !r.server.Catalog.Has(name) && !isMissing(name):
+	case !category && !r.server.Catalog.Has(name) && !isMissing(name) && !isOfSentinel(name):
 		return "Unknown command or category name in ACL"
 	default:
 		r.exact = true
 	}
 	r.appendCommand(rule)
 	return ""
+}
+
+// sentinelSubcommands are those of Redis Sentinel and Valkey. The Sentinel port has the same users as this one.
+const sentinelSubcommands = `ckquorum config debug failover flushconfig get-master-addr-by-name get-primary-addr-by-name help info-cache
+	is-master-down-by-addr is-primary-down-by-addr master masters monitor myid pending-scripts primaries primary remove replicas reset
+	sentinels set simulate-failure slaves`
+
+func isOfSentinel(fullName string) bool {
+	name, subcommand, both := strings.Cut(fullName, "|")
+	return name == "sentinel" && (!both || slices.Contains(strings.Fields(sentinelSubcommands), subcommand))
 }
 
 // appendCommand removes the rules that a new one replaces. Those in front of a selectRule stay, or ACL LIST would not reproduce it.
