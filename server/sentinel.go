@@ -16,6 +16,7 @@ func (n *Node) openSentinel(l net.Listener) front {
 	return sentinel.NewServer(sentinel.Config{
 		Listener: l, Name: n.cfg.SentinelName, Node: n.cfg.ID, View: n.observer().sentinelView, Offsets: n.observer().offsets,
 		FailOver: n.shard.Master().FailOver, Users: n.shard.Users(), Places: n.places, Memory: n.memory, Logger: n.log,
+		DownAfter: max(n.cfg.DownAfter, n.cfg.Heartbeat),
 	})
 }
 
@@ -57,7 +58,7 @@ func (o observer) stopping(id string) bool { return id == o.node.ID() && o.runni
 
 func (o observer) sentinelView() sentinel.View {
 	master, term, changed := o.master()
-	v := sentinel.View{Epoch: term, Changed: changed, Quorum: len(o.node.Map().Voters())/2 + 1}
+	v := sentinel.View{Epoch: term, Changed: changed, Quorum: len(o.node.Map().Voters())/2 + 1, Silence: o.node.Master().Silence()}
 	if !o.stopping(master.ID) { // otherwise a question waits for the successor
 		v.Master = sentinel.Instance{Node: master.ID, Address: master.Redis}
 	}

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"time"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/internal/metagroup"
@@ -34,6 +35,9 @@ func (m *Master) Current() (_ Candidate, term uint64, changed <-chan struct{}) {
 
 // Leader returns the id of the master, even if its addresses are not known yet. It returns "" while this node reaches none.
 func (m *Master) Leader() string { return m.tracker.Leader() }
+
+// Silence returns the time since the master's last message. It is 0 at the master.
+func (m *Master) Silence() time.Duration { return m.tracker.Silence() }
 
 // Statuses asks some nodes, all at once. It returns nothing before this node has started.
 func (m *Master) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {

@@ -1,6 +1,10 @@
 package consensus
 
-import "github.com/hashicorp/raft"
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
 
 // silence finds silent leaders: nodes from which no follower here has got a heartbeat for the
 // node's patience, though all messages that arrived have been handled. It looks at every beat,
@@ -61,4 +65,13 @@ func (s *silence) followers(replicas []*Replica) map[string][]*Replica {
 	}
 	s.under = under
 	return followers
+}
+
+// LeaderSilence returns the time since the last message of the group's leader. It is 0 at that leader, and before the first message.
+func (r *Replica) LeaderSilence() time.Duration {
+	last := r.raft.LastContact()
+	if r.raft.State() == raft.Leader || last.IsZero() {
+		return 0
+	}
+	return time.Since(last)
 }

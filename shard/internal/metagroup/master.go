@@ -66,6 +66,15 @@ func (m *Master) Current() (_ Candidate, term uint64, changed <-chan struct{}) {
 	return leader, g.Raft.Term(), changed
 }
 
+// Silence returns the time since the master's last message.
+func (m *Master) Silence() time.Duration {
+	g := m.meta()
+	if g == nil {
+		return 0
+	}
+	return g.Raft.LeaderSilence()
+}
+
 // Leader returns the id of the master, even if its addresses are not known yet. It returns "" while this node reaches none.
 func (m *Master) Leader() string {
 	g := m.meta()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
@@ -74,10 +75,25 @@ func (s *Server) masters(v View, r *wire.Reply) {
 	s.master(v, r)
 }
 
+// master has the order of Redis. It omits the fields about a Sentinel's commands to the master, since a node only gets heartbeats.
 func (s *Server) master(v View, r *wire.Reply) {
-	describe(r, s.cfg.Name, "master", v.Master, "role-reported", "master", "config-epoch", strconv.FormatUint(v.Epoch, 10),
-		"num-slaves", strconv.Itoa(len(v.Replicas)), "num-other-sentinels", strconv.Itoa(len(v.Sentinels)), "quorum", strconv.Itoa(v.Quorum))
+	describe(r, s.cfg.Name, "master", v.Master,
+		"last-ok-ping-reply", milliseconds(v.Silence),
+		"last-ping-reply", milliseconds(v.Silence),
+		"down-after-milliseconds", milliseconds(s.cfg.DownAfter),
+		"info-refresh", milliseconds(v.Silence), // each heartbeat confirms the role
+		"role-reported", "master",
+		"role-reported-time", milliseconds(s.watcher.timeAsMaster(v.Master)),
+		"config-epoch", strconv.FormatUint(v.Epoch, 10),
+		"num-slaves", strconv.Itoa(len(v.Replicas)),
+		"num-other-sentinels", strconv.Itoa(len(v.Sentinels)),
+		"quorum", strconv.Itoa(v.Quorum),
+		"failover-timeout", milliseconds(ioTimeout),
+		"parallel-syncs", strconv.Itoa(len(v.Replicas)), // all follow a new master at once
+	)
 }
+
+func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 
 func (s *Server) offsetsOf(instances []Instance) map[string]uint64 {
 	if s.cfg.Offsets == nil {

@@ -35,7 +35,7 @@ func start(t *testing.T, view *View) (address string) {
 	places.Reserve(100)
 	s := NewServer(Config{
 		Listener: l, Name: "cache", Node: "b", View: func() View { return *view }, Isolated: func() {},
-		Users: users, Places: places, Memory: budget.New(64 << 20), Logger: log,
+		Users: users, Places: places, Memory: budget.New(64 << 20), Logger: log, DownAfter: 2 * time.Second,
 	})
 	served := make(chan error)
 	go func() { served <- s.Serve() }()
@@ -67,6 +67,7 @@ func TestReplies(t *testing.T) {
 	t.Parallel()
 	view := ledBy("a")
 	view.Replicas = []Instance{{"b", "b:6379", false}, {"c", "c:6379", true}}
+	view.Silence = 70 * time.Millisecond
 	address := start(t, view)
 	tooMany := "SUBSCRIBE"
 	for i := range maxSubscriptions + 1 {
@@ -75,11 +76,12 @@ func TestReplies(t *testing.T) {
 	for _, c := range []struct{ lines, want string }{
 		{"SENTINEL get-master-addr-by-name cache", "*2 $1 a $4 6379 "},
 		{"SENTINEL GET-PRIMARY-ADDR-BY-NAME other", "*-1 "},
-		{"SENTINEL masters", "*1 *20 $4 name $5 cache $2 ip $1 a $4 port $4 6379 "},
-		{"HELLO 3\nSENTINEL master cache", "$4 mode $8 sentinel $7 modules *0 %10 $4 name"},
+		{"SENTINEL masters", "*1 *34 $4 name $5 cache $2 ip $1 a $4 port $4 6379 "},
+		{"HELLO 3\nSENTINEL master cache", "$4 mode $8 sentinel $7 modules *0 %17 $4 name"},
 		{"SENTINEL sentinels cache", "s_down,sentinel"},
 		{"SENTINEL slaves cache", "*2 *22 $4 name $6 b:6379 $2 ip $1 b $4 port $4 6379 "},
 		{"SENTINEL replicas cache", "s_down,slave"},
+		{"SENTINEL master cache", "last-ping-reply $2 70 $23 down-after-milliseconds $4 2000 "},
 		{"SENTINEL master cache", "num-slaves $1 2"},
 		{"CLIENT TRACKING ON OPTIN\nCLIENT NO-EVICT ON\nCLIENT NO-TOUCH ON\nCOMMAND DOCS", "+OK +OK +OK *0 "},
 		{"CLIENT NO-EVICT perhaps", "-ERR"},

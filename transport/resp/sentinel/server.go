@@ -11,6 +11,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
@@ -18,7 +19,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Config configures a [Server]. All fields but Isolated, Offsets and FailOver are required.
+// Config configures a [Server]. All fields but Isolated, Offsets, FailOver and DownAfter are required.
 type Config struct {
 	Listener net.Listener // the server closes it
 	Name     string       // of the master, as clients ask for it
@@ -30,6 +31,8 @@ type Config struct {
 	Offsets func(ctx context.Context, nodes []string) map[string]uint64
 	// FailOver is shard.Master.FailOver. Without it, no replica can be promoted.
 	FailOver func(ctx context.Context) *op.Error
+	// DownAfter is the configured silence after which a master is replaced. Clients only read it.
+	DownAfter time.Duration
 
 	Users  *access.Directory
 	Places *stream.Places // of all clients of the node
@@ -45,6 +48,7 @@ type Server struct {
 
 	ctx      context.Context // ends with Shutdown or Close
 	stop     context.CancelFunc
+	watcher  *watcher
 	watching sync.WaitGroup
 }
 
@@ -58,8 +62,8 @@ func NewServer(cfg Config) *Server {
 	s.accept.Refuse = func(socket net.Conn) {
 		_, _ = socket.Write([]byte("-ERR max number of clients reached\r\n")) // if it fails, the client is gone
 	}
-	w := &watcher{cfg: &s.cfg, publish: s.publish, disconnect: s.disconnect}
-	s.watching.Go(func() { w.run(s.ctx) })
+	s.watcher = &watcher{cfg: &s.cfg, publish: s.publish, disconnect: s.disconnect}
+	s.watching.Go(func() { s.watcher.run(s.ctx) })
 	return s
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/sys/tasks"
@@ -24,6 +25,7 @@ const (
 type View struct {
 	Master    Instance        // with its address for Redis clients; zero if this node reaches none
 	Epoch     uint64          // grows with each election
+	Silence   time.Duration   // since the master's last heartbeat
 	Quorum    int             // how many nodes elect a master
 	Sentinels []Instance      // the others
 	Replicas  []Instance      // with their addresses for Redis clients
@@ -67,11 +69,18 @@ func (s *Server) awaitMaster() View {
 // event is a message on a channel.
 type event struct{ channel, text string }
 
+// election is when this node has first seen a master.
+type election struct {
+	master string
+	seen   time.Time
+}
+
 // watcher turns changes of the view into events.
 type watcher struct {
 	cfg        *Config
 	publish    func(event)
 	disconnect func()
+	elected    atomic.Pointer[election] // any goroutine may read it
 
 	last     View      // with a master
 	seen     time.Time // when, or the last disconnect after that
@@ -96,6 +105,9 @@ func (w *watcher) note(v View, now time.Time) {
 		w.noteNoMaster(now)
 		return
 	}
+	if w.last.Master.Node != v.Master.Node {
+		w.elected.Store(&election{v.Master.Node, now})
+	}
 	if old := w.last.Master; w.last.hasMaster() && old != v.Master {
 		w.cfg.Logger.Info("the master has changed", "peer", v.Master.Node, "term", v.Epoch)
 		w.publish(event{"+sdown", "master " + w.cfg.Name + " " + old.inEvent()}) // node-redis does not listen for the next one
@@ -110,6 +122,15 @@ func (w *watcher) note(v View, now time.Time) {
 	w.last = v
 	w.seen = now
 	w.isolated = false
+}
+
+// timeAsMaster returns for how long this node has known a master in that role.
+func (w *watcher) timeAsMaster(master Instance) time.Duration {
+	last := w.elected.Load()
+	if last == nil || last.master != master.Node { // run is about to notice it
+		return 0
+	}
+	return time.Since(last.seen)
 }
 
 // noteNoMaster disconnects clients again and again, since those that subscribe meanwhile would hear of no failover either.
