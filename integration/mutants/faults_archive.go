@@ -3,6 +3,11 @@ package main
 // archiveFaults make an archive lose times, or restore wrong states.
 var archiveFaults = []fault{
 	{
+		name: "flushpoints", what: "Periodic restore points wait behind those of any number of flushes.",
+		edits: []edit{{"return waiting < maxFlushPoints", "return waiting >= 0"}},
+		nets:  []net{{"TestSimFlushesInALoopDoNotDelayTheArchive"}},
+	},
+	{
 		name: "tornpoint", what: "A restore point marks the groups without a pause.",
 		edits: []edit{{"if err == nil && len(groups) > 1 {", "if false {"}},
 		nets:  []net{{"TestSimArchivedStatesAreInstants"}},

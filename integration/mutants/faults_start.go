@@ -5,6 +5,16 @@ var everyStart = net{"TestEveryStart"}
 
 var startFaults = []fault{
 	{
+		name: "oldflag", what: "A restart brings back a password that the cluster has replaced.",
+		edits: []edit{{"return v.ByLogin || v.Number > since", "return false"}},
+		nets:  []net{{"TestAnOldFlagUndoesNoChange"}},
+	},
+	{
+		name: "oldusers", what: "A restarted node checks logins against its saved users at once.",
+		edits: []edit{{"const loginPatience = 10 * time.Second", "const loginPatience = 0 * time.Second"}},
+		nets:  []net{{"TestASavedMapLetsNobodyInWhileThePeersAreLate"}},
+	},
+	{
 		name: "silentjoin", what: "An emptied founder takes silent nodes in --join for no cluster.",
 		edits: []edit{{"\tcase silent != \"\":\n", "\tcase false:\n"}},
 		nets:  []net{everyStart, {"TestSimEmptiedFirstNodeWaitsForSilentNodes"}},
