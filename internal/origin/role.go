@@ -10,6 +10,8 @@ const (
 	metaGroup = 0
 	// noticeTime is how long after the loss of a group a master may still be unaware that it has lost the meta group too.
 	noticeTime = 250 * time.Millisecond
+	// backlogTime is how long a former leader may still read writes that were sent to it in that role.
+	backlogTime = time.Second
 )
 
 // Roles is a node. shard.Node documents the method.
@@ -50,7 +52,7 @@ type ClusterClient struct {
 	Roles Roles
 }
 
-// Check refuses to forward a write that was accepted before the leader's successor was known.
+// Check refuses to forward a write that may have been sent before the leader's successor was known.
 func (c ClusterClient) Check(a Attempt) Verdict {
 	verdict := c.Conn.Check(a)
 	if verdict != Proceed || !a.Forwarded {
@@ -58,7 +60,7 @@ func (c ClusterClient) Check(a Attempt) Verdict {
 	}
 	replaced, pending := c.Roles.Deposed(a.Group)
 	switch {
-	case replaced.After(c.Conn.lastReadTime()):
+	case replaced.After(c.Conn.opened) && c.Conn.lastReadTime().Sub(replaced) < backlogTime:
 		return Deposed
 	case pending:
 		return Wait

@@ -113,6 +113,29 @@ func TestSimADeposedMasterForwardsNothing(t *testing.T) {
 	}
 }
 
+// TestSimADeposedLeaderForwardsNoBacklog. After a stall, a node can learn of its successor before it reads its sockets. With xxhash, the
+// port redirects nothing.
+func TestSimADeposedLeaderForwardsNoBacklog(t *testing.T) {
+	onClusterPorts(t, 3, 2, withRedisPorts(op.XXHash), func(t *testing.T, c *portCluster) {
+		leader := c.Leader(1)
+		conn := c.conns[leader]
+		c.Fabric.Isolate(leader)
+		c.wantReply(c.Without(leader)[0], "SET KEY new", "+OK\r\n")
+		c.Fabric.HealAll()
+		healed := time.Now()
+		for replaced := (time.Time{}); replaced.Before(healed) && time.Since(healed) < time.Minute; {
+			time.Sleep(time.Millisecond)
+			replaced, _ = c.Nodes[leader].Node.Deposed(1)
+		}
+		<-c.beginCommand(conn, "SET KEY old")
+		time.Sleep(time.Second)
+		c.wantReply(leader, "GET KEY", redisconn.Bulk("new"))
+		if reply := <-c.beginCommand(conn, "SET KEY newer"); reply != "+OK\r\n" {
+			t.Errorf("a later write got %q, want OK", reply)
+		}
+	})
+}
+
 func TestSimADeposedMasterReportsAWriteThatWasCommitted(t *testing.T) {
 	withSentinels(t, func(t *testing.T, c *farCluster) {
 		conn := c.fronts.dial(c.master)
