@@ -232,10 +232,8 @@ func TestASavedMapLetsNobodyInWhileThePeersAreLate(t *testing.T) {
 	c.Start("n3")
 	conn := sayTo(t, c.Redis()[2], "AUTH january")
 	defer conn.Close()
-	if err := replies(t, c.Redis()[2], "PING", "NOAUTH"); err != nil { // so the port is served
-		t.Fatal(err)
-	}
-	c.fabric.HealAll()
+	late := time.AfterFunc(time.Second, c.fabric.HealAll)
+	defer late.Stop()
 	reply, err := bufio.NewReader(conn).ReadString('\n')
 	if !strings.HasPrefix(reply, "-WRONGPASS") {
 		t.Errorf("got %q and %v, want WRONGPASS", reply, err)
