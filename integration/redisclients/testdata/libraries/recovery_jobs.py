@@ -6,7 +6,9 @@ import time
 import work
 from recovery import CLIENTS, connect, report
 
-BACKLOG = 20  # jobs that may be unfinished
+BACKLOG = 20  # unfinished jobs, above which the sender slows down
+# It never stops. If the reply to a fetch is lost, Dramatiq holds those jobs until its worker restarts, as with Redis.
+LONGEST_PAUSE = 2  # seconds
 [name] = CLIENTS
 results = connect("results")
 
@@ -24,14 +26,16 @@ def send_jobs(worker_arguments, send, is_kept):
     worker = subprocess.Popen([sys.executable, *worker_arguments], stdin=subprocess.DEVNULL, stdout=sys.stderr)
     jobs = []
     done = set()
+    sent = time.monotonic()
     for _ in work.rounds():
         if worker.poll() is not None:
             report(name, "jobs", "error", "the worker has exited with", worker.returncode)
         for n in finished() - done:
             done.add(n)
             report(name, "jobs", "done")
-        if len(jobs) - len(done) < BACKLOG:
+        if len(jobs) - len(done) < BACKLOG or time.monotonic() - sent > LONGEST_PAUSE:
             jobs.append(work.insist(send, len(jobs)))
+            sent = time.monotonic()
         time.sleep(0.3)
 
     def check(n):

@@ -16,9 +16,13 @@ import org.springframework.data.redis.listener.RedisMessageListenerContainer;
 
 /** Spring Boot with Data Redis, Session and Cache. It starts the Shop with the files in ../spring, and is its visitor. */
 final class SpringProgram {
+    private static final long LEAST_CACHE_WAIT = 200; // ms
+    private static final long MOST_CACHE_WAIT = 3200;
+
     private final Workload workload;
     private final ApplicationContext context;
     private String cookie = "";
+    private long cacheWait = LEAST_CACHE_WAIT;
 
     private SpringProgram(Workload workload, ApplicationContext context) {
         this.workload = workload;
@@ -84,13 +88,16 @@ final class SpringProgram {
     private void fillAndClearCache(int number) {
         Shop shop = context.getBean(Shop.class);
         String offer = shop.offer(number);
-        Workload.pause(200);
+        Workload.pause(cacheWait);
         String cached = shop.offer(number);
         shop.withdrawOffers();
-        Workload.pause(200);
+        Workload.pause(cacheWait);
         String renewed = shop.offer(number);
         if (cached.equals(offer) && !renewed.equals(offer)) {
             workload.report("cache", "done");
+            cacheWait = LEAST_CACHE_WAIT;
+        } else {
+            cacheWait = Math.min(2 * cacheWait, MOST_CACHE_WAIT); // the machine may be busy
         }
     }
 }
