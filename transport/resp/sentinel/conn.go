@@ -116,14 +116,31 @@ func (c *conn) offer(e event) {
 }
 
 func (c *conn) sendEvents() {
+	reminders := maxReminders
 	for {
+		var due <-chan time.Time
+		if reminders > 0 {
+			due = time.After(reminderPause)
+		}
 		select {
 		case <-c.ctx.Done():
 			return
 		case e := <-c.events:
-			if !c.send(func(r *wire.Reply) error { c.session.subscribed.deliver(e, r); return nil }) {
-				c.Close()
-			}
+			c.sendEvent(e)
+			reminders = maxReminders
+		case <-due:
+			c.remind()
+			reminders--
 		}
+	}
+}
+
+func (c *conn) sendEvent(e event) {
+	open := c.send(func(r *wire.Reply) error {
+		c.session.subscribed.deliver(e, r)
+		return nil
+	})
+	if !open {
+		c.Close()
 	}
 }

@@ -167,3 +167,12 @@ func TestChangesAreAnnouncedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestAPauseOfTheProcessDisconnectsNobody(t *testing.T) {
+	t.Parallel()
+	w := watcher{cfg: new(Config), disconnect: func() { t.Error("clients are disconnected") }}
+	now := time.Now()
+	w.note(*ledBy("a"), now)
+	w.note(View{}, now.Add(time.Hour))
+	w.note(View{}, now.Add(time.Hour+watchPeriod))
+}

@@ -47,6 +47,11 @@ func (s *subscriptions) remove(list *[]string, q request, r *wire.Reply) error {
 	return nil
 }
 
+func (s *subscriptions) includes(channel string) bool {
+	matches := func(pattern string) bool { return glob.Compile([]byte(pattern)).Match([]byte(channel)) }
+	return slices.Contains(s.channels, channel) || slices.ContainsFunc(s.patterns, matches)
+}
+
 func (s *subscriptions) deliver(e event, r *wire.Reply) {
 	if slices.Contains(s.channels, e.channel) {
 		push(r, "message", e.channel, e.text)

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -82,9 +83,10 @@ type watcher struct {
 	disconnect func()
 	elected    atomic.Pointer[election] // any goroutine may read it
 
-	last     View      // with a master
-	seen     time.Time // when, or the last disconnect after that
-	isolated bool      // there was such a disconnect
+	last     View // with a master
+	looked   time.Time
+	missing  time.Duration // for how long there was no master, at most since the last disconnect
+	isolated bool          // there was such a disconnect
 }
 
 func (w *watcher) run(ctx context.Context) {
@@ -101,8 +103,10 @@ func (w *watcher) run(ctx context.Context) {
 }
 
 func (w *watcher) note(v View, now time.Time) {
+	passed := min(now.Sub(cmp.Or(w.looked, now)), isolatedAfter/2) // a pause of this process is no isolation
+	w.looked = now
 	if !v.hasMaster() {
-		w.noteNoMaster(now)
+		w.noteNoMaster(passed)
 		return
 	}
 	if w.last.Master.Node != v.Master.Node {
@@ -120,7 +124,7 @@ func (w *watcher) note(v View, now time.Time) {
 	}
 	w.noteReplicas(v)
 	w.last = v
-	w.seen = now
+	w.missing = 0
 	w.isolated = false
 }
 
@@ -134,18 +138,16 @@ func (w *watcher) timeAsMaster(master Instance) time.Duration {
 }
 
 // noteNoMaster disconnects clients again and again, since those that subscribe meanwhile would hear of no failover either.
-func (w *watcher) noteNoMaster(now time.Time) {
-	if w.seen.IsZero() {
-		w.seen = now
-	}
-	if now.Sub(w.seen) < isolatedAfter {
+func (w *watcher) noteNoMaster(passed time.Duration) {
+	w.missing += passed
+	if w.missing < isolatedAfter {
 		return
 	}
 	w.disconnect()
 	if w.last.hasMaster() && !w.isolated && w.cfg.Isolated != nil {
 		w.cfg.Isolated()
 	}
-	w.seen = now
+	w.missing = 0
 	w.isolated = true
 }
 
@@ -168,7 +170,11 @@ func (w *watcher) noteReplicas(v View) {
 	}
 }
 
-// announce publishes an event about an instance other than the master. title is its kind and its name.
 func (w *watcher) announce(channel, title string, i Instance, v View) {
-	w.publish(event{channel, title + " " + i.inEvent() + " @ " + w.cfg.Name + " " + v.Master.inEvent()})
+	w.publish(v.eventAbout(w.cfg.Name, channel, title, i))
+}
+
+// eventAbout returns an event about an instance other than the master. title is its kind and its name.
+func (v View) eventAbout(master, channel, title string, i Instance) event {
+	return event{channel, title + " " + i.inEvent() + " @ " + master + " " + v.Master.inEvent()}
 }
