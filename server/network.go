@@ -26,6 +26,9 @@ func (n *Node) listen(forPeers bool) error {
 		if err != nil {
 			return &ConfigError{Field: a.field, Value: *a.address, Problem: err}
 		}
+		if a.field == "Native" || a.field == "HTTP" {
+			l = n.sockets.Watch(l)
+		}
 		n.listeners[a.field] = l
 		*a.address = atPortOf(l, *a.address)
 	}

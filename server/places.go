@@ -1,18 +1,23 @@
 package server
 
 import (
+	"cmp"
 	"math"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/sys/sockets"
 )
 
 const (
 	// mostPlaces is the maximum number of connections for all clients of a node together, unless maxclients is set.
 	mostPlaces = 10_000
-	// placeMemory is how many bytes of Config.ClientMemory there must be for each connection.
+	// placeMemory is how many bytes of Config.ClientMemory there must be for each connection that a node always takes.
 	placeMemory = 64 << 10
+	// idleMemory is how many bytes an idle connection takes without TLS. The fronts charge that much.
+	idleMemory = 32 << 10
 	// ownFiles is how many files a node with a few groups needs for itself.
 	ownFiles = 64
 	// reservedFiles is how many files maxclients must leave, unless that is more than half of them.
@@ -31,9 +36,26 @@ func newBudget(clientMemory int64) *budget.Budget {
 
 func budgetLimit(clientMemory int64) int64 { return clientMemory / 4 * 3 }
 
-// budgetExtraPlaces gives memory to the connections that only maxclients allows.
-func (n *Node) budgetExtraPlaces(taken int) {
-	n.memory.SetLimits(budgetLimit(n.cfg.ClientMemory+int64(taken)*placeMemory), 0)
+// openPlaces limits the connections. fixed replaces the default limit, unless it is 0.
+func (n *Node) openPlaces(fixed int) {
+	n.places = stream.NewPlaces(cmp.Or(fixed, countPlaces(openFiles(), n.cfg.ClientMemory)), n.log)
+	n.places.Reserve(spareFiles(openFiles()))
+	n.places.AllowUpTo(mostClients(openFiles()), n.budgetExtraPlaces)
+	if fixed == 0 {
+		n.places.AllowByMemory(mostPlaces)
+	}
+	shares := n.cfg.shares()
+	if shares.Total == 0 {
+		n.places.SetAffordable(2 * mostPlaces) // with those of the Sentinel
+		return
+	}
+	n.sockets = &sockets.Set{Share: shares.ForSockets()}
+}
+
+// budgetExtraPlaces raises the budget for the connections that Config.ClientMemory does not cover. A borrowed place brings no memory for
+// requests.
+func (n *Node) budgetExtraPlaces(taken, borrowed int) {
+	n.memory.SetLimits(budgetLimit(n.cfg.ClientMemory+int64(taken-borrowed)*placeMemory)+int64(borrowed)*idleMemory, 0)
 }
 
 // extraPlaceMemory returns how many bytes these have.
@@ -57,7 +79,7 @@ func openFiles() uint64 {
 // strangers. Together they use at most a quarter of the files.
 func countPeerConns(files uint64) int { return int(max(8, min(256, files/8))) }
 
-// countPlaces returns how many connections clients may have, if the process may open so many files.
+// countPlaces returns how many connections clients may always have, if the process may open so many files.
 // Half of the files are for the log, snapshots and other nodes.
 func countPlaces(files uint64, clientMemory int64) int {
 	most := min(mostPlaces, clientMemory/placeMemory)

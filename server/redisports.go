@@ -95,6 +95,7 @@ func (n *Node) listenRedis() error {
 			return &ConfigError{Field: port.field, Value: *port.address, Problem: err}
 		}
 		*port.address = atPortOf(l, *port.address)
+		l = n.sockets.Watch(l)
 		if c.exposes(port) {
 			l = n.protect(l)
 		}
@@ -110,7 +111,7 @@ func (n *Node) listenRedis() error {
 	if err != nil {
 		return &ConfigError{Field: "UnixSocket", Value: c.UnixSocket, Problem: err}
 	}
-	n.addListener("Redis", l)
+	n.addListener("Redis", n.sockets.Watch(l))
 	return nil
 }
 

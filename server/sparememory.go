@@ -52,12 +52,17 @@ func (s *spareMemory) Room() budget.Room {
 		return budget.Room{Spare: 2 * s.node.shard.Map().MaxMemory(), Assumed: true}
 	}
 	use := s.node.shard.RecordUse()
-	spare := s.shares.Spare(use)
-	room := budget.Room{Spare: max(spare, 0), Pending: use.Total().Pending, ForReads: s.shares.ForReads()}
+	spare := s.spare(use)
+	room := budget.Room{Spare: max(spare, 0), Pending: use.Total().Pending, ForReads: max(s.shares.ForReads()-s.node.borrowedMemory(), 0)}
 	if s.mayEvict(use) {
 		room.Evictable = max(use.Total().Evictable+min(spare, 0), 0)
 	}
 	return room
+}
+
+// spare returns what records and connections leave of the records' share. Connections take the memory for reads first.
+func (s *spareMemory) spare(use sizing.RecordUse) int64 {
+	return s.shares.Spare(use) - max(s.node.borrowedMemory()-s.shares.ForReads(), 0)
 }
 
 // mayEvict is false if a max-bytes that was set by hand has put the records beyond their share for good.
@@ -97,7 +102,7 @@ func (s *spareMemory) evictShortfall(ctx context.Context) {
 		return
 	}
 	// A copy of a long value that another node has admitted exceeds the share by less than this.
-	urgent := -s.shares.Spare(use) > s.shares.Clients
+	urgent := -s.spare(use) > s.shares.Clients
 	s.evict(ctx, use, s.shortfall(use, min(loan.Bytes, later.Bytes)), op.EvictOwn{Evict: op.Evict{SpareLong: !later.EvictsLong && !urgent}})
 }
 
@@ -107,7 +112,7 @@ func (s *spareMemory) shortfall(use sizing.RecordUse, loan int64) int64 {
 	if !needed || !s.mayEvict(use) {
 		return 0
 	}
-	return loan - s.shares.Spare(use)
+	return loan - s.spare(use)
 }
 
 func (s *spareMemory) currentUse(ctx context.Context, owner []byte) sizing.RecordUse {

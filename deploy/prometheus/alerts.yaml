@@ -187,7 +187,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A node is near its connection limit
-          description: New clients will soon be refused, so look for connection leaks, or raise ulimit -n.
+          description: New clients will soon be refused, so look for connection leaks, or raise ulimit -n and --memory.
       - alert: RingraftHotKey
         expr: max(ringraft_problems{kind="hot_key"}) > 0
         for: 5m

@@ -29,17 +29,19 @@ const (
 // that the process may open, and the log, snapshots and other nodes need files, too.
 // See docs/decisions/0096-memory-of-nodes.md.
 type Places struct {
-	usual  int // the first limit of Clients
+	usual  int // the first limit of Clients, for which there is always memory
 	most   int // the highest one
 	spare  int // see Reserve
 	logger *slog.Logger
-	extra  func(taken int) // see AllowUpTo; may be nil
+	extra  func(taken, borrowed int) // see AllowUpTo; may be nil
 
-	mu       sync.Mutex
-	limit    int // of Clients
-	taken    [numPools]int
-	full     [numPools]bool // the log says so
-	reported int            // to extra
+	mu         sync.Mutex
+	limit      int  // of Clients
+	elastic    bool // see AllowByMemory
+	affordable int  // see SetAffordable
+	taken      [numPools]int
+	full       [numPools]bool // the log says so
+	reported   int            // to extra
 }
 
 // NewPlaces returns places for limit clients, at least one.
@@ -51,21 +53,60 @@ func NewPlaces(limit int, logger *slog.Logger) *Places {
 // before the first use.
 func (p *Places) Reserve(files int) { p.spare = max(files, 1) }
 
-// AllowUpTo lets SetLimit raise the limit. extra gets each change of how many places are taken beyond the first limit, and must not block.
-// Call it before the first use.
-func (p *Places) AllowUpTo(most int, extra func(taken int)) {
+// AllowUpTo lets SetLimit raise the limit. extra gets each change of how many places are taken beyond the first limit, and how many are
+// Borrowed. It must not block. Call it before the first use.
+func (p *Places) AllowUpTo(most int, extra func(taken, borrowed int)) {
 	p.most = max(most, p.usual)
 	p.extra = extra
+}
+
+// AllowByMemory raises the limit, up to Most. Until SetLimit, the places beyond the first limit exist only as far as SetAffordable says.
+// Call it after AllowUpTo, and before the first use.
+func (p *Places) AllowByMemory(limit int) {
+	p.limit = min(max(limit, p.usual), p.most)
+	p.elastic = true
+}
+
+// SetAffordable says for how many places beyond the first limit there is memory.
+func (p *Places) SetAffordable(extra int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.affordable = extra
+}
+
+// Borrowed returns how many taken places depend on SetAffordable, and how many do not.
+func (p *Places) Borrowed() (borrowed, others int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	borrowed = p.borrowedLocked()
+	for _, taken := range p.taken {
+		others += taken
+	}
+	return borrowed, others - borrowed
+}
+
+func (p *Places) borrowedLocked() int {
+	if !p.elastic {
+		return 0
+	}
+	return p.beyondUsualLocked(Clients) + p.beyondUsualLocked(SentinelClients)
+}
+
+func (p *Places) beyondUsualLocked(pool Pool) int {
+	if pool == SentinelClients {
+		return max(p.taken[pool]-sentinelShare(p.usual), 0)
+	}
+	return max(p.taken[pool]-p.usual, 0)
 }
 
 // Most returns the highest limit.
 func (p *Places) Most() int { return p.most }
 
-// Limit returns the number of places in Clients.
+// Limit returns the number of places that Clients has now.
 func (p *Places) Limit() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.limit
+	return p.sizeLocked(Clients)
 }
 
 // SetLimit changes it, up to Most. Connections that have a place keep it.
@@ -76,6 +117,7 @@ func (p *Places) SetLimit(limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.limit = min(limit, p.most)
+	p.elastic = false
 }
 
 // Taken returns how many places in Clients are taken.
@@ -96,10 +138,16 @@ func (p *Places) scarceLocked(pool Pool) bool { return p.taken[pool] > p.sizeLoc
 
 func (p *Places) sizeLocked(pool Pool) int {
 	switch {
+	case pool == Clients && p.elastic:
+		withMemory := p.usual + max(p.affordable-p.beyondUsualLocked(SentinelClients), 0)
+		return min(p.limit, withMemory, p.most+p.spare-p.taken[SentinelClients])
 	case pool == Clients:
 		return p.limit
 	case p.spare == 0:
 		return 0
+	case pool == SentinelClients && p.elastic:
+		withMemory := sentinelShare(p.usual) + max(p.affordable-p.beyondUsualLocked(Clients), 0)
+		return min(sentinelShare(p.limit), withMemory, p.most+p.spare-max(p.usual, p.taken[Clients]))
 	case pool == SentinelClients:
 		return min(sentinelShare(max(p.usual, p.limit)), p.most-p.limit+p.spare)
 	}
@@ -121,7 +169,7 @@ func (p *Places) Take(pool Pool) bool {
 	}
 	if !p.full[pool] && pool <= SentinelClients {
 		p.full[pool] = true
-		p.logger.Warn("too many connections"+pool.inLog()+": refusing new ones. Look for connection leaks, or raise maxclients and ulimit -n", "places", size)
+		p.logger.Warn("too many connections"+pool.inLog()+": refusing new ones. Look for connection leaks, or raise --memory, maxclients and ulimit -n", "places", size)
 	}
 	return false
 }
@@ -149,6 +197,6 @@ func (p *Places) reportExtraLocked() {
 	extra := max(0, p.taken[Clients]+p.taken[SentinelClients]-p.usual)
 	if p.extra != nil && extra != p.reported {
 		p.reported = extra
-		p.extra(extra)
+		p.extra(extra, min(p.borrowedLocked(), extra))
 	}
 }

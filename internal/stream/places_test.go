@@ -64,7 +64,7 @@ func TestTheLimitCanBeSet(t *testing.T) {
 	t.Parallel()
 	p := NewPlaces(2, slog.New(slog.DiscardHandler))
 	extra := 0
-	p.AllowUpTo(4, func(taken int) { extra = taken })
+	p.AllowUpTo(4, func(taken, _ int) { extra = taken })
 	p.SetLimit(9)
 	taken := fill(p, Clients)
 	if taken != 4 || extra != 2 {
@@ -77,5 +77,31 @@ func TestTheLimitCanBeSet(t *testing.T) {
 	fill(p, Clients)
 	if p.Taken() != 1 || extra != 0 {
 		t.Errorf("with a limit of 1: %d places are taken, %d of them extra", p.Taken(), extra)
+	}
+}
+
+func TestPlacesBeyondTheFirstLimitNeedMemoryAndFiles(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct{ most, affordable, clients, sentinels int }{
+		"plenty":      {50_000, 50_000, 10_000, 5000},
+		"no memory":   {50_000, 0, 1000, 500},
+		"some memory": {50_000, 2000, 3000, 500},
+		"few files":   {6000, 50_000, 6000, 80},
+	} {
+		p := NewPlaces(1000, slog.New(slog.DiscardHandler))
+		p.Reserve(80)
+		p.AllowUpTo(tc.most, nil)
+		p.AllowByMemory(10_000)
+		p.SetAffordable(tc.affordable)
+		clients := fill(p, Clients)
+		sentinels := fill(p, SentinelClients)
+		if clients != tc.clients || sentinels != tc.sentinels {
+			t.Errorf("%s: %d clients and %d of the Sentinel, want %+v", name, clients, sentinels, tc)
+		}
+		p.SetLimit(6000)
+		fill(p, Clients)
+		if borrowed, _ := p.Borrowed(); p.Taken() < 6000 || borrowed != 0 {
+			t.Errorf("%s: a chosen limit gives %d places, and %d depend on memory", name, p.Taken(), borrowed)
+		}
 	}
 }

@@ -290,7 +290,9 @@ func (r *Reader) reserve(n int) {
 	}
 	block := r.block
 	if r.kept || block == nil {
-		r.Hold(BlockSize)
+		if r.within { // otherwise it replaces the old block, which the cost of the connection covers
+			r.Hold(BlockSize)
+		}
 		block = make([]byte, BlockSize)
 		r.kept = r.keep
 	}

@@ -1,9 +1,11 @@
 package fronts
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
@@ -135,4 +137,28 @@ func TestAFullNodeTakesLongWritesThatFitTheirQuota(t *testing.T) {
 	c.tenant.MustReply(t, "EXEC")
 	c.tenant.MustReply(t, "SET", "kept:new", strings.Repeat("w", 41*mib))
 	c.tenant.MustReply(t, "SET", "kept:new", mebibytes(17)+strings.Repeat("\x00", 43*mib))
+}
+
+func TestIdleConnectionsUseFreeMemoryUntilKeysNeedIt(t *testing.T) {
+	t.Parallel()
+	const count, always, keys = 3500, 2000, 76
+	var files syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Max < 2*count {
+		t.Skipf("ulimit -n is %d: %v", files.Max, err)
+	}
+	n := livecluster.Start(t, 1, "--memory", "256MiB", "--groups", "1").Nodes[0]
+	idle := make([]*redisconn.Conn, count)
+	for i := range idle {
+		idle[i] = redisconn.Dial(t, n.RESP)
+	}
+	idle[count-1].MustReply(t, "PING")
+	for _, key := range names("", keys) {
+		idle[0].MustReply(t, "SET", key, mebibytes(1))
+	}
+	if _, err := idle[count-1].Read(); !errors.Is(err, syscall.ECONNRESET) {
+		t.Errorf("the newest connection: %v, want a reset", err)
+	}
+	if err := expect(idle[always], fmt.Sprint(":", keys), "DBSIZE"); err != nil {
+		t.Error(err)
+	}
 }

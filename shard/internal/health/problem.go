@@ -171,7 +171,7 @@ func (p Problem) String() string {
 	case ClientMemory:
 		return "client memory nearly full on " + nodes + ": look for clients that do not read their replies, or raise --client-memory"
 	case ManyClients:
-		return "connection limit nearly reached on " + nodes + ": look for connection leaks, or raise ulimit -n"
+		return "connection limit nearly reached on " + nodes + ": look for connection leaks, or raise ulimit -n and --memory"
 	case ArchiveTrouble:
 		return "the archive needs attention: ringraft cluster status says why"
 	case AwaitsRestore:

@@ -113,7 +113,7 @@ func TestArgumentsAreBoundedTogether(t *testing.T) {
 func TestACommandWithoutMemoryIsSkipped(t *testing.T) {
 	t.Parallel()
 	const size = op.MaxValueLimit + 1
-	memory := budget.New(size)
+	memory := budget.New(size - budget.Step) // charges are rounded down
 	r := newTestReader(strings.NewReader(fmt.Sprintf("*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$1\r\nv\r\nPING\r\n", size, strings.Repeat("x", size))))
 	r.Memory.Account = memory.Open(nil)
 	_, err := r.Next()

@@ -1,0 +1,17 @@
+package sizing
+
+// ForSockets returns the bytes for the kernel's socket buffers, in each direction. They lie between the Ceiling and Total.
+func (s Shares) ForSockets() int64 { return 8*mib + s.Total/64 }
+
+// SocketLimit returns how many bytes these buffers may really have, while the Go runtime has so many.
+func (s Shares) SocketLimit(runtime int64) int64 {
+	const codeAndMargin = 48 * mib
+	return max(s.Total-runtime-codeAndMargin, 2*s.ForSockets())
+}
+
+// ForConnections returns the bytes for connections beyond those that Clients covers: a part of Working, and what the records leave. Open
+// connections may keep more than new ones get, so that no small change closes one.
+func (s Shares) ForConnections(u RecordUse) (toOpen, toKeep int64) {
+	unused := max(s.Room()-u.Total().Committed, 0) / 8 * 9
+	return unused + s.Working/3, unused + s.ForReads()
+}
