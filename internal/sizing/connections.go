@@ -13,5 +13,6 @@ func (s Shares) SocketLimit(runtime int64) int64 {
 // connections may keep more than new ones get, so that no small change closes one.
 func (s Shares) ForConnections(u RecordUse) (toOpen, toKeep int64) {
 	unused := max(s.Room()-u.Total().Committed, 0) / 8 * 9
-	return unused + s.Working/3, unused + s.ForReads()
+	working := max(s.Ceiling()-s.Records-s.Clients, 8*mib) // beyond the Ceiling, the garbage collector would never pause
+	return unused + working/2, unused + working/3*2
 }

@@ -141,7 +141,7 @@ func TestAFullNodeTakesLongWritesThatFitTheirQuota(t *testing.T) {
 
 func TestIdleConnectionsUseFreeMemoryUntilKeysNeedIt(t *testing.T) {
 	t.Parallel()
-	const count, always, keys = 3500, 2000, 76
+	const count, always, keys = 3500, 1100, 30
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Max < 2*count {
 		t.Skipf("ulimit -n is %d: %v", files.Max, err)
