@@ -105,7 +105,10 @@ func (r *Roster) lacksCards(v *View) bool { return len(v.Members) <= len(r.cfg.O
 // AwaitFirstCards waits until a node that has just started has heard from all others, but at most for half of startTime.
 func (r *Roster) AwaitFirstCards(ctx context.Context) {
 	begun := r.begun.Load()
-	if begun == nil || time.Since(*begun) >= startTime/2 {
+	if begun == nil { // the goroutine of Run can be slower than the first client
+		begun = new(time.Now())
+	}
+	if time.Since(*begun) >= startTime/2 {
 		return
 	}
 	ctx, cancel := context.WithDeadline(ctx, begun.Add(startTime/2))
