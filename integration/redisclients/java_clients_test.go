@@ -80,8 +80,8 @@ func (p javaProfile) onLettuce(library string, calls []string) []client {
 	}
 	return []client{
 		{name: defaults, modes: sentinelOnly, activities: calls, waitsOut: silence},
-		{name: defaults, modes: []mode{portMode}, activities: calls, waitsOut: allOutages, stalls: atPort},
-		{name: defaults, modes: []mode{rangeMode}, activities: calls, waitsOut: allOutages, stalls: inRange},
+		{name: defaults, modes: []mode{portMode}, activities: calls, waitsOut: allOutages, stalls: atPort, resends: true},
+		{name: defaults, modes: []mode{rangeMode}, activities: calls, waitsOut: allOutages, stalls: inRange, resends: true},
 		{name: defaults, modes: allModes, activities: javaNews, waitsOut: silence},
 		{name: documented, modes: allModes, activities: calls},
 		{name: documented, modes: allModes, activities: javaNews, waitsOut: silence},

@@ -68,7 +68,7 @@ func TestRecoveryOfReplicaReaders(t *testing.T) {
 	need(t, currentJava.install)
 	for _, m := range []mode{rangeMode, portMode} {
 		t.Run(string(m), func(t *testing.T) {
-			lettuce := client{name: "lettuce-current-defaults", activities: javaActivities, waitsOut: allOutages}
+			lettuce := client{name: "lettuce-current-defaults", activities: javaActivities, waitsOut: allOutages, resends: true}
 			lettuce.stalls = stallFrom(restart, javaShardNews) // after a reconnect, it asks for all slots in one SSUBSCRIBE
 			redisson := client{name: "redisson-current-defaults", activities: javaActivities}
 			if m == portMode {

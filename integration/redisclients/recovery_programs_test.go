@@ -35,6 +35,7 @@ type client struct {
 
 	subscribersWaitOut []fault // like waitsOut, but only for messages
 	overlaps           bool    // while it moves a subscription, it listens at two nodes, as with Redis. Its duplicates must cease
+	resends            bool    // it sends a command again after its call has timed out, as with Redis
 }
 
 func allPrograms() []program {

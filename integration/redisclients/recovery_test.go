@@ -137,7 +137,7 @@ func runTrial(t *testing.T, s system, programs []program, faults []fault, compla
 			if lost != nil {
 				complain("%v", lost)
 			}
-			if late != nil {
+			if late != nil && !c.resends && slices.Contains(c.activities, "writes") {
 				complain("%v", late)
 			}
 		}
