@@ -15,10 +15,10 @@ func TestApplyChangesOnlyWhatTheFileNames(t *testing.T) {
 	ops := asUser(s, "ops", strings.TrimSpace(s.Run(t, "user", "add", "ops", "--may", "admin").Out))
 	ops.Env["OLD"], _ = access.NewSecret()
 	ops.Env["NEW"] = "a chosen password"
-	apply := func(user, want string) {
+	apply := func(user, want string, warning ...string) {
 		t.Helper()
-		for range 2 {
-			ops.RunWith(t, `{"users": [`+user+`]}`, "user", "apply", "-").Check(t, console.ExitDone, "", "")
+		for _, message := range []string{strings.Join(warning, ""), ""} {
+			ops.RunWith(t, `{"users": [`+user+`]}`, "user", "apply", "-").Check(t, console.ExitDone, "", message)
 			got := strings.Join(strings.Fields(ops.Run(t, "user", "list").Out), " ")
 			if got != "USER MAY READS WRITES LIMITS ops admin"+want {
 				t.Fatalf("after %s, the users are %q; want ops and %q", user, got, want)
@@ -29,10 +29,10 @@ func TestApplyChangesOnlyWhatTheFileNames(t *testing.T) {
 	ops.Run(t, "user", "set", "shop", "--reads", "b:", "--max-rate", "100", "--off").Check(t, console.ExitDone, "", "")
 	apply(`{"name": "shop", "writes": "a:"}`, ` shop (off) "a:"* "b:"* "a:"* 100/s`)
 	apply(`{"name": "shop", "off": false, "reads": "", "max_rate": 0, "max_memory": "8MiB", "max_connections": 20, "max_script_ms": 7}`,
-		` shop "a:"* "a:"* 20 connections, 8MiB, scripts 7 ms/s`)
+		` shop "a:"* "a:"* 20 connections, 8MiB, scripts 7 ms/s`, "has lost a limit")
 	asUser(s, "shop", ops.Env["OLD"]).Put(t, "", "a:1", "x")
 
-	apply(`{"name": "shop", "may": "admin", "writes": "", "password_variable": "NEW"}`, " shop admin")
+	apply(`{"name": "shop", "may": "admin", "writes": "", "password_variable": "NEW"}`, " shop admin", "has lost a limit")
 	asUser(s, "shop", ops.Env["OLD"]).Run(t, "get", "a:1").Check(t, console.ExitFailed, "", "wrong name or secret")
 	asUser(s, "shop", ops.Env["NEW"]).Run(t, "get", "a:1").Check(t, console.ExitDone, "x", "")
 
