@@ -15,8 +15,9 @@ import (
 //     raise the patience for a while.
 
 const (
-	// maxLearnedPatience bounds what false alarms can add. A longer silence is a real outage.
-	maxLearnedPatience = 4 * time.Second
+	// maxLearnedPatience bounds what false alarms can add. A longer silence is a real outage. With more, a failover would outlast
+	// the renewal of a lock whose lease is 5 s.
+	maxLearnedPatience = 2500 * time.Millisecond
 	// alarmMemory is how long a false alarm counts.
 	alarmMemory = 2 * time.Minute
 	// alarmMargin is the patience as a multiple of the longest false alarm.

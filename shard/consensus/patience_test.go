@@ -17,7 +17,7 @@ func runFor(p *patience, d time.Duration) {
 }
 
 func TestRepeatedFalseAlarmsRaiseThePatienceForAWhile(t *testing.T) {
-	const stall = 900 * time.Millisecond
+	const stall = 750 * time.Millisecond
 	silence := func(d time.Duration) func(*patience) { return func(p *patience) { runFor(p, d) } }
 	pause := func(p *patience) {
 		time.Sleep(stall)
@@ -35,9 +35,9 @@ func TestRepeatedFalseAlarmsRaiseThePatienceForAWhile(t *testing.T) {
 	}{
 		"one silence":           {silence(stall), 1, testHeartbeat},
 		"two silences":          {silence(stall), 2, 3 * stall},
-		"long silences":         {silence(3 * time.Second), 2, maxLearnedPatience},
+		"long silences":         {silence(2 * time.Second), 2, maxLearnedPatience},
 		"single late beats":     {silence(300 * time.Millisecond), 5, testHeartbeat},
-		"outages":               {silence(5 * time.Second), 5, testHeartbeat},
+		"outages":               {silence(3 * time.Second), 5, testHeartbeat},
 		"restarts":              {restart, 5, testHeartbeat},
 		"one pause of all":      {pause, 1, testHeartbeat},
 		"several pauses of all": {pause, 2, 3 * stall},
