@@ -21,16 +21,19 @@ func ClaimOf(o Op, u *access.User) (c claim.Claim) {
 func addToClaim(c *claim.Claim, o Op) {
 	switch o := o.(type) {
 	case Fenced:
-		c.Conditional = true
+		c.Uncertain = true
 		addToClaim(c, o.Op)
 	case Txn:
-		c.Conditional = c.Conditional || len(o.Compares) > 0
+		for _, compare := range o.Compares {
+			addCondition(c, compare.Key, compare.Cond)
+		}
 		for _, part := range o.Then {
 			addToClaim(c, part)
 		}
 	case *Set:
 		addToClaim(c, *o)
 	case Set:
+		addCondition(c, o.Key, o.Cond)
 		c.Replace(o.Key, int64(len(o.Value)))
 	case Delete:
 		c.Replace(o.Key, 0)
@@ -40,8 +43,20 @@ func addToClaim(c *claim.Claim, o Op) {
 		if verb := collection.Find(o.Name); verb == nil || verb.OnlyRemoves() {
 			return
 		}
+		var size int64
 		for _, arg := range o.Args {
-			c.Add(o.Key, claim.Write{Bytes: int64(len(arg))})
+			size += int64(len(arg))
 		}
+		c.AddElements(o.Key, string(o.Name), o.Args, size)
+	}
+}
+
+func addCondition(c *claim.Claim, key []byte, cond Cond) {
+	switch cond.Kind {
+	case CondNone:
+	case CondAbsent, CondPresent:
+		c.Require(key, cond.Kind == CondPresent)
+	default:
+		c.Uncertain = true
 	}
 }

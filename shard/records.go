@@ -63,6 +63,9 @@ type quotaShare struct {
 // CheckQuotas returns the error with which a quota will refuse some writes, or nil.
 func (n *Node) CheckQuotas(ctx context.Context, c claim.Claim) *op.Error {
 	m := n.cluster.Map()
+	if c.Uncertain {
+		return nil
+	}
 	keys := map[quotaShare][][]byte{}
 	for name := range c.Writes {
 		key := []byte(name)
@@ -72,11 +75,28 @@ func (n *Node) CheckQuotas(ctx context.Context, c claim.Claim) *op.Error {
 		}
 	}
 	for share := range keys {
-		if err := n.checkQuota(ctx, m, share, keys[share], c); err != nil {
+		err := n.checkQuota(ctx, m, share, keys[share], c)
+		if err != nil && n.conditionsHold(ctx, m, c.Conditions) {
 			return err
 		}
 	}
 	return nil
+}
+
+// conditionsHold is false if the node has no current replica of some key.
+func (n *Node) conditionsHold(ctx context.Context, m *placement.Map, conditions []claim.Condition) bool {
+	states := map[uint64]*raftfsm.FSM{}
+	for _, condition := range conditions {
+		key := []byte(condition.Key)
+		group := m.GroupOf(m.SlotOf(key))
+		if states[group] == nil {
+			states[group] = n.currentState(ctx, group)
+		}
+		if states[group] == nil || (states[group].SizeOf(key) > 0) != condition.Exists {
+			return false
+		}
+	}
+	return true
 }
 
 // checkQuota takes the quota for unused if the node has no current replica of the group.

@@ -51,9 +51,6 @@ func (a *Account) Admit(c claim.Claim) error {
 	if !a.hasNode() || c.Bytes() <= LongValue {
 		return nil
 	}
-	if c.Conditional && c.Bytes() <= a.node.budget.room().Spare {
-		return nil
-	}
 	if err := a.check(c); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ package claim
 import (
 	"bytes"
 	"slices"
+	"strings"
 )
 
 // Claim is what is known of a request. The zero value stores nothing, and belongs to no rule.
@@ -15,8 +16,10 @@ type Claim struct {
 	Writes map[string]Write
 	// Overdraft says that the request has an op.SmallOverdraft.
 	Overdraft bool
-	// Conditional says that the request may end without a write, and without an error.
-	Conditional bool
+	// Conditions must all hold for the writes to take place.
+	Conditions []Condition
+	// Uncertain says that only running the request shows whether it writes. No quota may refuse it before that.
+	Uncertain bool
 
 	ownerBytes int64
 }
@@ -26,6 +29,19 @@ type Write struct {
 	Bytes  int64  // that it adds
 	Frees  bool   // it may free all that the key has
 	CopyOf []byte // a key whose size it adds too, or nil
+}
+
+// Condition says whether a key must exist.
+type Condition struct {
+	Key    string
+	Exists bool
+}
+
+// Require notes a condition of the next write.
+func (c *Claim) Require(key []byte, exists bool) {
+	_, written := c.Writes[string(key)]
+	c.Uncertain = c.Uncertain || written
+	c.Conditions = append(c.Conditions, Condition{Key: string(key), Exists: exists})
 }
 
 // Add notes a write that follows the earlier ones of its key. The key of the largest one is the Owner.
@@ -47,6 +63,30 @@ func (c *Claim) Add(key []byte, w Write) {
 func (c *Claim) Replace(key []byte, bytes int64) {
 	delete(c.Writes, string(key))
 	c.Add(key, Write{Bytes: bytes, Frees: true})
+}
+
+// AddElements notes a Redis command that brings so many bytes to a collection. args are those behind its key.
+func (c *Claim) AddElements(key []byte, command string, args [][]byte, bytes int64) {
+	const maxOptions = 6
+	options := args[:min(len(args), maxOptions)]
+	switch command {
+	case "lpushx", "rpushx":
+		c.Require(key, true)
+	case "hsetnx":
+		c.Require(key, false)
+	case "linsert":
+		c.Uncertain = true
+	case "zadd", "geoadd", "hsetex", "xadd":
+		c.Uncertain = c.Uncertain || HasOption(options, "xx", "fnx", "fxx", "nomkstream")
+	}
+	c.Add(key, Write{Bytes: bytes, Frees: !strings.Contains(command, "push")})
+}
+
+// HasOption reports whether some argument is one of the names, in any letter case.
+func HasOption(args [][]byte, names ...string) bool {
+	return slices.ContainsFunc(args, func(arg []byte) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return bytes.EqualFold(arg, []byte(name)) })
+	})
 }
 
 // Bytes returns how many bytes the writes bring.

@@ -67,7 +67,10 @@ func (c *call) claimOfFile(body *stream.Upload) (described claim.Claim) {
 func (c *call) claimOf(body []byte) claim.Claim {
 	switch c.action.takes {
 	case bytesType:
-		return op.ClaimOf(op.Set{Key: c.key, Value: body}, c.reads.User)
+		cond, exact := c.precondition.cond()
+		described := op.ClaimOf(op.Set{Key: c.key, Value: body, Cond: cond}, c.reads.User)
+		described.Uncertain = described.Uncertain || !exact
+		return described
 	case "Transaction", "Pairs", "Set", "Command":
 		return c.claimOfDocument(body)
 	}
@@ -81,12 +84,15 @@ func (c *call) claimOfDocument(body []byte) claim.Claim {
 	for _, w := range doc.writes(c.key) {
 		txn.Then = append(txn.Then, w.op(body))
 	}
-	return op.ClaimOf(txn, c.reads.User)
+	described := op.ClaimOf(txn, c.reads.User)
+	described.Uncertain = described.Uncertain || len(doc.If) > 0 || c.precondition.given()
+	return described
 }
 
 // bodyOutline has the writes of a JSON body: those of a transaction, several pairs, or a single one.
 type bodyOutline struct {
 	writeOutline
+	If    []struct{}
 	Then  []struct{ Set, Command, Delete *writeOutline }
 	Items []*writeOutline
 }

@@ -76,17 +76,23 @@ func (c *conn) claimOfInput(*stream.Upload) claim.Claim {
 	if aborted {
 		return claim.Claim{Refusal: op.Invalid("transaction", "is discarded because of previous errors")}
 	}
-	estimate := command.Estimate{Rules: c.server.cfg.Cluster.Map().Rules, Measure: c.input.Measure}
+	estimate := command.Estimate{Measure: c.input.Measure}
 	for _, q := range queued {
 		estimate.Add(q)
 	}
-	if q, known := c.presentRequest(); known {
+	q, known := c.presentRequest()
+	if known {
 		if err := c.checkRights(q); err != nil {
 			return claim.Claim{Refusal: err}
 		}
 		estimate.Add(q)
 	}
-	return estimate.Claim()
+	described := estimate.Claim()
+	if c.session.InMulti() {
+		complete := known && q.Has(command.RunsQueue) // otherwise a later command may free memory
+		described.Uncertain = described.Uncertain || !complete || c.session.Watches()
+	}
+	return described
 }
 
 // presentRequest returns a copy of the command that is being read, if it has its required arguments.

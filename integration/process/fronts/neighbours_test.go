@@ -77,7 +77,9 @@ func TestARefusedWriteEvictsNothing(t *testing.T) {
 		{"SET", "kept:a", strings.Repeat("\x00", 40*mib)},
 		{"RPUSH", "small:a", mebibytes(20)},
 		{"MSET", "big:a", long, "small:a", mebibytes(9)},
-		{"EVAL", "return redis.call('set', KEYS[1], ARGV[1])", "1", "small:a", long},
+		{"SET", "small:a", long, "NX"},
+		{"SET", "kept:old", mebibytes(45), "XX"},
+		{"EVAL", "return redis.call('set', KEYS[1], ARGV[1])", "1", "small:a", mebibytes(17)},
 	} {
 		c.want("-OOM", command...)
 	}
@@ -137,6 +139,24 @@ func TestAFullNodeTakesLongWritesThatFitTheirQuota(t *testing.T) {
 	c.tenant.MustReply(t, "EXEC")
 	c.tenant.MustReply(t, "SET", "kept:new", strings.Repeat("w", 41*mib))
 	c.tenant.MustReply(t, "SET", "kept:new", mebibytes(17)+strings.Repeat("\x00", 43*mib))
+}
+
+func TestNoQuotaRefusesALongRequestThatStoresNothing(t *testing.T) {
+	t.Parallel()
+	c := startSharedCache(t)
+	long := mebibytes(45)
+	for reply, command := range map[string][]string{
+		"$-1": {"SET", "small:a", long, "XX"},
+		":0":  {"SETNX", "kept:old", long},
+		":7":  {"EVAL", "return 7", "1", "small:a", long},
+	} {
+		for _, key := range names("", 2*neighbourKeys) {
+			c.neighbour.MustReply(t, "SET", key, mebibytes(1))
+		}
+		if err := expect(c.tenant, reply, command...); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 func TestIdleConnectionsUseFreeMemoryUntilKeysNeedIt(t *testing.T) {

@@ -2,31 +2,21 @@ package command
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/ringraft/ringraft/internal/claim"
-	"github.com/ringraft/ringraft/internal/rulematch"
-	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // Estimate finds out from their arguments what some commands will store. A write that may replace data counts as freeing its whole key.
 type Estimate struct {
-	Rules   []rule.Rule
 	Measure func(arg []byte) (length, dense int64) // see wire.Measure
-	// ScriptString is the length of a long string that a script is known to make.
-	ScriptString int64
 
-	claim   claim.Claim
-	flushes bool
+	claim claim.Claim
 }
 
 // Claim returns that of all commands so far.
-func (e *Estimate) Claim() claim.Claim {
-	if e.flushes {
-		return claim.Claim{Owner: e.claim.Owner}
-	}
-	return e.claim
-}
+func (e *Estimate) Claim() claim.Claim { return e.claim }
 
 // Add adds a command whose keys have the prefix of their database.
 func (e *Estimate) Add(q Request) {
@@ -38,10 +28,8 @@ func (e *Estimate) Add(q Request) {
 		e.claim.Owner = keys[0]
 	}
 	switch {
-	case q.Has(Flushes):
-		e.flushes = true
-	case q.Has(Script) && !q.Has(ReadOnly):
-		e.addScript(q, keys)
+	case q.Has(Flushes), q.Has(Script) && !q.Has(ReadOnly):
+		e.claim.Uncertain = true
 	case !q.Has(Write) || !q.HasKeys():
 	case q.Has(DenyOOM):
 		e.addWrite(q, keys)
@@ -58,19 +46,23 @@ func (e *Estimate) addWrite(q Request, keys [][]byte) {
 	case "mset", "msetnx", "msetex":
 		e.addPairs(q)
 	case "set", "setnx", "getset":
-		e.claim.Replace(keys[0], e.stringBytes(q.Args[1:2]))
+		e.addCondition(keys[0], q.Name, q.Args[2:])
+		e.addString(keys[0], q.Args[1])
 	case "setex", "psetex", "restore", "restore-asking":
-		e.claim.Replace(keys[0], e.stringBytes(q.Args[2:3]))
+		e.addString(keys[0], q.Args[2])
 	case "append", "setrange":
 		e.claim.Add(keys[0], claim.Write{Bytes: e.stringBytes(q.Args[1:]), Frees: q.Name == "setrange"})
-	case "lpush", "rpush", "lpushx", "rpushx":
-		e.claim.Add(keys[0], claim.Write{Bytes: e.elementBytes(q.Args[1:])})
-	case "hset", "hmset", "hsetnx", "hsetex", "sadd", "zadd", "zincrby", "geoadd", "xadd", "lset", "linsert":
-		e.claim.Add(keys[0], claim.Write{Bytes: e.elementBytes(q.Args[1:]), Frees: true})
+	case "lpush", "rpush", "lpushx", "rpushx", "hset", "hmset", "hsetnx", "hsetex", "sadd", "zadd", "zincrby", "geoadd", "xadd", "lset", "linsert":
+		e.claim.AddElements(keys[0], q.Name, q.Args[1:], e.elementBytes(q.Args[1:]))
 	case "copy":
-		if destination, _, err := copyOptions(q); err == nil {
-			e.claim.Add(destination, claim.Write{CopyOf: keys[0], Frees: true})
+		destination, replace, err := copyOptions(q)
+		if err != nil {
+			return
 		}
+		if !replace {
+			e.claim.Require(destination, false)
+		}
+		e.claim.Add(destination, claim.Write{CopyOf: keys[0], Frees: true})
 	default:
 		e.claim.Add(keys[0], claim.Write{Frees: true})
 	}
@@ -78,26 +70,34 @@ func (e *Estimate) addWrite(q Request, keys [][]byte) {
 
 func (e *Estimate) addPairs(q Request) {
 	args := q.Args
+	var options [][]byte
 	if q.Keys.step == behindCount {
-		args, _, _ = cutCountedPairs(args) // if the number is wrong, there are none
+		args, options, _ = cutCountedPairs(args) // if the number is wrong, there are none
 	}
 	for pair := range slices.Chunk(args, 2) {
-		e.claim.Replace(pair[0], e.stringBytes(pair[1:]))
+		if len(pair) == 2 {
+			e.addCondition(pair[0], q.Name, options)
+			e.addString(pair[0], pair[1])
+		}
 	}
 }
 
-// addScript assumes that the script stores its arguments, if all its keys have the same rule.
-func (e *Estimate) addScript(q Request, keys [][]byte) {
-	bytes := max(e.stringBytes(q.Args[1:]), e.ScriptString)
-	e.ScriptString = 0
-	for _, key := range keys {
-		e.claim.Add(key, claim.Write{Frees: true})
-		if rulematch.Find(key, e.Rules) != rulematch.Find(keys[0], e.Rules) {
-			bytes = 0
-		}
+func (e *Estimate) addString(key, value []byte) {
+	length, dense := e.Measure(value)
+	if dense < length && !wire.IsLong(int(dense)) { // over a bitmap, its zeros would not count
+		e.claim.Require(key, false)
 	}
-	for _, key := range keys { // they may be in several groups
-		e.claim.Add(key, claim.Write{Bytes: bytes / int64(len(keys))})
+	e.claim.Replace(key, e.stringBytes([][]byte{value}))
+}
+
+func (e *Estimate) addCondition(key []byte, name string, options [][]byte) {
+	switch {
+	case strings.HasSuffix(name, "nx"), claim.HasOption(options, "nx"):
+		e.claim.Require(key, false)
+	case claim.HasOption(options, "xx"):
+		e.claim.Require(key, true)
+	case claim.HasOption(options, "ifeq", "ifne", "ifdeq", "ifdne"):
+		e.claim.Uncertain = true
 	}
 }
 

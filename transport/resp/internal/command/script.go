@@ -198,7 +198,7 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 
 // Adopt counts the memory of a long string for the client, and reports whether it has.
 func (h *scriptHost) Adopt(length int) bool {
-	return wire.IsLong(length) && h.Limits().TakesLongValues() && h.HoldScriptString(length)
+	return wire.IsLong(length) && h.Limits().TakesLongValues() && h.HoldLong(length)
 }
 
 // Permits answers redis.acl_check_cmd.

@@ -31,14 +31,6 @@ func (t *Tx) HoldLong(n int) bool {
 	return t.Hold(n)
 }
 
-// HoldScriptString is HoldLong for a string of a script. See Job.ScriptString.
-func (t *Tx) HoldScriptString(n int) bool {
-	if n > t.sourceBytes() {
-		t.scriptString = max(t.scriptString, n)
-	}
-	return t.HoldLong(n)
-}
-
 // admit refuses a long commit that exceeds a quota, before any replica has evicted for its parts.
 func (t *Tx) admit() *op.Error {
 	if t.shared || !t.writesLong() || t.commitOverdraft() == op.FullOverdraft {

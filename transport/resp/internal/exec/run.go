@@ -126,7 +126,6 @@ func (j *Job) runUnit(t *Tx) (more bool) {
 	if j.Needed > 0 {
 		t.fail(ErrMemory)
 		j.Memory.SetSource(t.sourceBytes())
-		j.ScriptString = t.scriptString
 	}
 	return more
 }

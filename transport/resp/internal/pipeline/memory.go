@@ -26,7 +26,7 @@ func (p *Pipeline) withMemory(job *exec.Job, attempt func() (needed int64)) erro
 		return nil
 	}
 	deadline := time.Now().Add(budget.MaxWait)
-	describe := p.claimOf(p.running, job)
+	describe := claimOf(p.running)
 	extra := int64(2 * budget.Allowance)
 	for needed > 0 && time.Now().Before(deadline) {
 		err := p.awaitMemory(int(needed+extra-account.Held()), describe)
@@ -47,20 +47,19 @@ func (p *Pipeline) withMemory(job *exec.Job, attempt func() (needed int64)) erro
 	return nil
 }
 
-// claimOf returns a function that describes a unit. Both arguments may be nil.
-func (p *Pipeline) claimOf(u *unit, job *exec.Job) func() claim.Claim {
+// claimOf returns a function that describes a unit, which may be nil.
+func claimOf(u *unit) func() claim.Claim {
 	if u == nil {
 		return nil
 	}
 	return func() claim.Claim {
-		estimate := command.Estimate{Rules: p.front.Cluster.Map().Rules, Measure: wire.Measure}
-		if job != nil {
-			estimate.ScriptString = int64(job.ScriptString)
-		}
+		estimate := command.Estimate{Measure: wire.Measure}
 		for q := range u.commands {
 			estimate.Add(*q)
 		}
-		return estimate.Claim()
+		described := estimate.Claim()
+		described.Uncertain = described.Uncertain || u.transaction != nil && u.transaction.Watches()
+		return described
 	}
 }
 
@@ -90,7 +89,7 @@ func (c *call) postpone(res *op.Result) bool {
 func (p *Pipeline) awaitReplyMemory(u *unit) {
 	p.session.Account.SetReading(true)
 	defer p.session.Account.SetReading(false)
-	if err := p.awaitMemory(int(u.lacks), p.claimOf(u, nil)); err != nil {
+	if err := p.awaitMemory(int(u.lacks), claimOf(u)); err != nil {
 		p.refuse(u, wire.Error(wire.NoMemory(err)))
 	}
 }

@@ -40,6 +40,9 @@ func (s *Session) InMulti() bool { return s.transaction.open }
 // QueuedBytes returns the memory of the queued commands.
 func (s *Session) QueuedBytes() int { return s.transaction.Bytes }
 
+// Watches reports whether EXEC depends on watched keys.
+func (s *Session) Watches() bool { return s.transaction.Watches() }
+
 // Queued returns the commands for EXEC, and whether that is going to fail.
 func (s *Session) Queued() (commands []command.Request, aborted bool) {
 	return s.transaction.Commands, s.transaction.Aborted
