@@ -9,7 +9,7 @@ import (
 // TestAWrongGuardFromABackupDoesNotHaltTheGroup: a backup may have records that no node has written.
 func TestAWrongGuardFromABackupDoesNotHaltTheGroup(t *testing.T) {
 	t.Parallel()
-	f, key := New(Config{}), []byte("key")
+	f, key := newFSM(), []byte("key")
 	slot := op.SlotOf(key)
 	guard := op.Adopted{Key: op.AttachedKey(slot, op.GuardKind, lockName), Record: op.Record{Value: []byte("bad"), Version: 1, Protected: true}}
 	if res := do(t, f, 1000, op.Adopt{OnSlot: slot, Records: []op.Adopted{guard}})[0]; res.Err != nil {
@@ -23,7 +23,7 @@ func TestAWrongGuardFromABackupDoesNotHaltTheGroup(t *testing.T) {
 // TestBackupsKeepTransactionsOutOneAtATime: otherwise the end of one would let them into the middle of the other.
 func TestBackupsKeepTransactionsOutOneAtATime(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	for i, step := range []struct {
 		hold         op.Hold
 		found, unmet bool

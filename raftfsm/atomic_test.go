@@ -31,7 +31,7 @@ func TestAllOrNothing(t *testing.T) {
 		"what it evicts goes at its end":          {0, []op.Op{set("e", long), set("f", long)}, nil, "c d e f"},
 		"a counter that is old counts on":         {0, []op.Op{set("e", long), set("f", long), set("g", long), op.Add{Key: key("a"), Delta: 1, Cond: present}}, nil, "a e f g"},
 		"an old key is there to a condition":      {0, []op.Op{set("e", long), set("f", long), op.Set{Key: key("a"), Value: []byte(long), Cond: present}}, nil, "a d e f"},
-		"an old key gets its ttl":                 {0, []op.Op{set("e", large), op.Expire{Key: key("a"), TTL: 5}}, nil, "a d e"},
+		"an old key gets its ttl":                 {0, []op.Op{set("e", large), op.Expire{Key: key("a"), TTL: 5}}, nil, "a c e"},
 		"as many records as fit":                  {0, []op.Op{set("e", long), set("f", long), set("g", long), set("h", long)}, nil, "e f g h"},
 		"one more evicts none of its own":         {0, []op.Op{set("e", long), set("f", long), set("g", long), set("h", long), set("i", "")}, op.ErrOutOfMemory, "a b c d"},
 		"nor does a change of ttl":                {0, []op.Op{set("e", long), set("f", long), set("g", long), set("h", long), op.Expire{Key: key("a"), TTL: 5}}, op.ErrOutOfMemory, "a b c d"},
@@ -88,7 +88,7 @@ func TestTransactionsInAGroupOverItsLimit(t *testing.T) {
 	t.Parallel()
 	f := limited(1000)
 	protected := op.Set{Key: []byte("a"), Value: make([]byte, 500), Protect: true}
-	do(t, f, 0, protected, op.Configure{Settings: op.GroupSettings{MaxBytes: 100}})
+	do(t, f, 0, protected, op.Configure{Settings: current(op.GroupSettings{MaxBytes: 100})})
 	for _, tc := range []struct {
 		part    op.Op
 		refused bool
@@ -109,7 +109,7 @@ func TestTransactionsInAGroupOverItsLimit(t *testing.T) {
 // holds is refused before it writes.
 func TestAnAnswerTooLargeChangesNothing(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	half := bytes.Repeat([]byte{'v'}, op.MaxPayload/2+1)
 	do(t, f, 0, op.Set{Key: []byte("a"), Value: half})
 	read := op.Get{Key: []byte("a")}

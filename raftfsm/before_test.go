@@ -29,7 +29,7 @@ func TestEntriesOfBeforeApplyAsBefore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, sum := limited(2500), uint64(0)
+	f, sum := limitedAt(op.FirstFeatures, 2500), uint64(0)
 	for index := uint64(1); len(entries) > 0; index++ {
 		size := binary.BigEndian.Uint32(entries)
 		answer := f.Apply(&raft.Log{Index: index, Type: raft.LogCommand, Data: entries[4 : 4+size]})
@@ -73,7 +73,7 @@ func TestSnapshotOfBeforeOpens(t *testing.T) {
 
 // stateOfBefore has a bit of everything that a state of format 5 can have.
 func stateOfBefore(t failer) *FSM {
-	f := limited(1 << 20)
+	f := limitedAt(op.FirstFeatures, 1<<20)
 	attached := func(letter, name string) []byte { return []byte("\x00ringraft\x00\x01\x02" + letter + name) }
 	do(t, f, 1000, set("{s}a", "one"), set("b", ""), op.Delete{Key: []byte("b")},
 		op.Set{Key: []byte("lock"), Value: []byte("mine"), Sticky: true, TTL: 30_000}, op.Set{Key: []byte("p"), Value: []byte("kept"), Protect: true},

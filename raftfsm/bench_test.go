@@ -19,7 +19,7 @@ func benchKey(i int) []byte { return fmt.Appendf(nil, "key-%012d", i%benchKeys) 
 
 // benchFSM holds benchKeys records under a limit that leaves room for spare more.
 func benchFSM(b *testing.B, spare int64) *FSM {
-	f := New(Config{})
+	f := newFSM()
 	value := bytes.Repeat([]byte{'v'}, benchValue)
 	for i := 0; i < benchKeys; i += 100 {
 		var ops []op.Write
@@ -29,7 +29,7 @@ func benchFSM(b *testing.B, spare int64) *FSM {
 		do(b, f, 1, ops...)
 	}
 	each := f.Stats().Bytes / benchKeys
-	do(b, f, 1, op.Configure{Settings: op.GroupSettings{MaxBytes: each * (benchKeys + spare)}})
+	do(b, f, 1, op.Configure{Settings: currentSettings(each * (benchKeys + spare))})
 	return f
 }
 
@@ -68,7 +68,7 @@ func BenchmarkApplyInSessions(b *testing.B) {
 	for _, bc := range []struct{ sessions, underWay uint64 }{{1, 64}, {1, 4000}, {64, 1}, {op.MaxSessions, 1}} {
 		b.Run(fmt.Sprintf("sessions=%d/under-way=%d", bc.sessions, bc.underWay), func(b *testing.B) {
 			f := benchFSM(b, 1)
-			do(b, f, 1, op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30}})
+			do(b, f, 1, op.Configure{Settings: currentSettings(1 << 30)})
 			for range bc.sessions {
 				open(b, f, 1)
 			}
@@ -115,7 +115,7 @@ func number(entry []byte, commands int, next *uint64, sessions, underWay uint64)
 
 // BenchmarkAppend appends a byte to a value of 500 KB.
 func BenchmarkAppend(b *testing.B) {
-	f := New(Config{})
+	f := newFSM()
 	key := []byte("k")
 	do(b, f, 1, op.Set{Key: key, Value: make([]byte, 500_000)})
 	entry := entryOf(2, nil, op.Splice{Key: key, At: op.AtEnd, Part: []byte("x"), Max: op.MaxValueLimit})
@@ -195,7 +195,7 @@ func BenchmarkRestore(b *testing.B) {
 	b.SetBytes(int64(len(snapshot)))
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := restore(New(Config{}), snapshot); err != nil {
+		if err := restore(newFSM(), snapshot); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -204,7 +204,7 @@ func BenchmarkRestore(b *testing.B) {
 // BenchmarkElements looks up elements in collections of 100 elements of 100 bytes, 16 together.
 func BenchmarkElements(b *testing.B) {
 	const collections, together = 1000, 16
-	f := New(Config{})
+	f := newFSM()
 	value := bytes.Repeat([]byte{'v'}, 100)
 	for i := range collections {
 		var hash, list, zset [][]byte

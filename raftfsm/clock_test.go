@@ -22,7 +22,7 @@ func elementIn(format string, args ...any) op.Element {
 
 // timedState has all that stores a time, with a group time that is so far ahead. Wall time and log time are the same for all.
 func timedState(t *testing.T, ahead int64) *FSM {
-	f := New(Config{Settings: op.GroupSettings{MaxBytes: 1 << 30, Corrected: true, LikeRedis: true, DensePages: true, Routine: true, Compact: true}})
+	f := New(Config{Settings: currentSettings(1 << 30)})
 	do(t, f, trueTime+ahead, op.SetClock{WallOffset: -ahead, LogOffset: oneYear - ahead})
 	name := []byte("name")
 	writes := []op.Write{
@@ -107,7 +107,7 @@ func TestOffsetsAndSetBacksChangeNoAnswer(t *testing.T) {
 }
 
 func TestASetBackKeepsTheOutcomesOfTransactions(t *testing.T) {
-	f := New(Config{})
+	f := newFSM()
 	decide := func(id byte, deadline int64) op.Decide {
 		o := op.Decide{Attempt: attemptOf(id, 1), Commit: true, Ops: []op.Op{add("n")}}
 		o.Attempt.Deadline = deadline

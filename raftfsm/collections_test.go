@@ -371,7 +371,7 @@ func TestSearchesCopyNothing(t *testing.T) {
 	if reuse.Poisoning {
 		t.Skip("with the build tag poison, the cache returns copies")
 	}
-	f, key := New(Config{}), []byte("list")
+	f, key := newFSM(), []byte("list")
 	do(t, f, 1, op.Element{Key: key, Name: []byte("rpush"), Args: make([][]byte, 10_000), Seed: 1})
 	remove := op.Element{Key: key, Name: []byte("lrem"), Args: [][]byte{[]byte("0"), []byte("none")}}
 	find := op.Elements{Key: key, Name: []byte("lpos"), Args: [][]byte{[]byte("none")}}

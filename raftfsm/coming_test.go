@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -20,13 +21,14 @@ func refill(restore uint64, key, value string) op.Refill {
 func TestRestoreIsSeenAtItsEnd(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		f, done := limited(100_000), rapid.Bool().Draw(t, "done")
+		level := rapid.SampledFrom([]uint64{compat.Newest, op.FirstFeatures}).Draw(t, "level")
+		f, done := limitedAt(level, 100_000), rapid.Bool().Draw(t, "done")
 		before := do(t, f, 1000, set("old", "1"), set("both", "1"))
 		id := open(t, f, 1000)
 		counted := op.Command{Session: id, Sequence: 1, Op: op.Add{Key: []byte("counter"), Delta: 1}}
 		run(t, f, 1000, counted)
 		again := func(name string) {
-			if rapid.Bool().Draw(t, name) {
+			if !f.state.restore.coming.logged() && rapid.Bool().Draw(t, name) {
 				next := restored(t, persist(t, takeSnapshot(t, f)))
 				if next.Mark() != f.Mark() {
 					t.Fatalf("a snapshot is restored as %+v, want %+v", next.Mark(), f.Mark())
@@ -98,7 +100,7 @@ func TestRestoreIsSeenAtItsEnd(t *testing.T) {
 // it has more memory than it has.
 func TestReplacedRecordsCountWhileTheyAreSaved(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 1000, op.Set{Key: []byte("old"), Value: make([]byte, 1<<20)})
 	before := f.MemoryHeld()
 	saved := takeSnapshot(t, f)

@@ -48,7 +48,7 @@ func TestConditions(t *testing.T) {
 					op.Set{Key: key, Value: []byte("7"), Cond: cond}, op.Delete{Key: key, Cond: cond},
 					op.Expire{Key: key, TTL: 9, Cond: cond}, op.Add{Key: key, Delta: 1, Cond: cond},
 				} {
-					f := New(Config{})
+					f := newFSM()
 					do(t, f, 0, op.Set{Key: []byte("gone"), Value: []byte("5"), TTL: 50}, set("k", "1"),
 						op.Set{Key: []byte("k"), Value: []byte("5"), TTL: 100}, set("e", ""))
 					do(t, f, 60)
@@ -122,7 +122,7 @@ func TestAddWithinBounds(t *testing.T) {
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
-			f := New(Config{})
+			f := newFSM()
 			do(t, f, 0, set("n", strconv.FormatInt(tc.from, 10)))
 			res := do(t, f, 0, op.Add{Key: []byte("n"), Delta: tc.delta, Min: tc.min, Max: tc.max, Clamp: tc.clamp})[0]
 			if res.Unmet != (tc.outcome == unmet) || (res.Err != nil) != (tc.outcome == refused) {
@@ -141,7 +141,7 @@ func TestAddWithinBounds(t *testing.T) {
 func TestOnlyCanonicalIntegersAreAdded(t *testing.T) {
 	t.Parallel()
 	for _, value := range []string{"", " 1", "1 ", "+1", "01", "-0", "1.0", "1e3", "0x1", "9223372036854775808", "-9223372036854775809", "-", "١"} {
-		f := New(Config{})
+		f := newFSM()
 		do(t, f, 0, set("n", value))
 		if res := do(t, f, 0, op.Add{Key: []byte("n"), Delta: 1})[0]; res.Err == nil || res.Err.Kind != op.KindConflict || res.Err.Field != "value" {
 			t.Errorf("%q: %+v, want a conflict that names value", value, res)

@@ -12,7 +12,7 @@ import (
 )
 
 func configured(t failer, maxBytes int64, corrected bool) *FSM {
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 1, op.Configure{Settings: op.GroupSettings{MaxBytes: maxBytes, Corrected: corrected}})
 	return f
 }

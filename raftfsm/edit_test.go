@@ -9,7 +9,7 @@ import (
 )
 
 func TestAnEditThatDoesNotFitChangesNothing(t *testing.T) {
-	f, key, list := New(Config{}), []byte("k"), pushKilos("list", 1)
+	f, key, list := newFSM(), []byte("k"), pushKilos("list", 1)
 	results := do(t, f, 1, set("k", "value"), list)
 	base, before := results[0].Version, f.Mark().Digest
 	for name, o := range map[string]op.Edit{
@@ -18,7 +18,7 @@ func TestAnEditThatDoesNotFitChangesNothing(t *testing.T) {
 		"a collection":          {Key: list.Key, Base: results[1].Version, Length: 5000},
 		"a shorter value":       {Key: key, Base: base, Length: 4},
 		"a negative length":     {Key: key, Length: -1},
-		"too long a value":      {Key: key, Length: op.MaxValueLimit + 1},
+		"too long a value":      {Key: key, Length: op.MaxValueLimit + 1, Protect: true},
 		"bytes behind the end":  {Key: key, Base: base, Length: 5, Extents: []op.Extent{{At: 4, Bytes: []byte("xx")}}},
 		"bytes before the head": {Key: key, Base: base, Length: 5, Extents: []op.Extent{{At: -1, Bytes: []byte("x")}}},
 	} {
@@ -32,7 +32,7 @@ func TestAnEditThatDoesNotFitChangesNothing(t *testing.T) {
 
 // TestAnEditLeavesTheStateOfASet, and does not write over a value that a reader still has.
 func TestAnEditLeavesTheStateOfASet(t *testing.T) {
-	edited, replaced, key := New(Config{}), New(Config{}), []byte("k")
+	edited, replaced, key := newFSM(), newFSM(), []byte("k")
 	var value []byte
 	for i, o := range []op.Edit{
 		{Length: 5000, Extents: []op.Extent{{At: 9, Bytes: []byte("a")}}, TTL: 9000},

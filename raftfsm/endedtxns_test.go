@@ -48,7 +48,7 @@ func outcome(f *FSM, n int) op.Outcome {
 // TestEndedTransactionsAreRememberedAsLongAsClientsAsk: more of them than a group keeps decisions. Snapshots have them.
 func TestEndedTransactionsAreRememberedAsLongAsClientsAsk(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	const n = op.MaxDecisions + keptEnded
 	endMany(t, f, 1000, 0, n)
 	if f = restored(t, persist(t, takeSnapshot(t, f))); outcome(f, 0) != op.Committed || outcome(f, n-1) != op.Committed || outcome(f, n) != op.Undecided {
@@ -98,7 +98,7 @@ func TestEndedTransactionsMakeRoomForRecords(t *testing.T) {
 // TestADividedGroupEndsWhatTheOtherCarriesOut: both groups have the decisions from before. One of them tells the participants.
 func TestADividedGroupEndsWhatTheOtherCarriesOut(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	e := endedOf(1, op.Committed)
 	a := op.Attempt{ID: e.ID, Home: e.Home, Deadline: 1000 + op.TxnPatience}
 	wantMoved := func(when string, want ...bool) {

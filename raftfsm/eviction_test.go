@@ -24,7 +24,7 @@ func TestWhatIsReadOnceDisplacesNothingElse(t *testing.T) {
 				applyEntry(t, f, entryOf(1, touches, o))
 			}
 		}
-		entry(nil, op.Configure{Settings: op.GroupSettings{MaxBytes: limit, Epoch: 1, Eviction: test.policy}})
+		entry(nil, op.Configure{Settings: current(op.GroupSettings{MaxBytes: limit, Epoch: 1, Eviction: test.policy})})
 		var used [][]byte
 		for i := range 2 * popular {
 			key := fmt.Sprintf("popular%d", i)
@@ -51,7 +51,7 @@ func TestWhatIsReadOnceDisplacesNothingElse(t *testing.T) {
 		if got, want := follower.state.digest(), f.state.digest(); got != want {
 			t.Errorf("policy %d: the restored replica has digest %016x, want %016x", test.policy, got, want)
 		}
-		entry(nil, op.Configure{Settings: op.GroupSettings{MaxBytes: limit, Epoch: 2}})
+		entry(nil, op.Configure{Settings: current(op.GroupSettings{MaxBytes: limit, Epoch: 2})})
 		for i := range 1000 {
 			entry(nil, set(fmt.Sprintf("later%d", i), value))
 		}
@@ -74,7 +74,7 @@ func TestAKeyThatComesBackSoonStays(t *testing.T) {
 			store(fmt.Sprint("once", next))
 		}
 	}
-	applyEntry(t, f, entryOf(1, nil, op.Configure{Settings: op.GroupSettings{MaxBytes: limit, Epoch: 1, Eviction: op.EvictS3FIFO}}))
+	applyEntry(t, f, entryOf(1, nil, op.Configure{Settings: current(op.GroupSettings{MaxBytes: limit, Epoch: 1, Eviction: op.EvictS3FIFO})}))
 	store("late")
 	crawl(3 * records)
 	store("soon")

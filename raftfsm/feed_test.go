@@ -196,7 +196,7 @@ func TestWhoeverWaitsIsWokenByItsChange(t *testing.T) {
 }
 
 func wakeByChange(t *testing.T) {
-	f := New(Config{})
+	f := newFSM()
 	now := func() op.Cursor { return op.Cursor{Index: f.Applied() + 1} }
 	do(t, f, 1, set("k", "1"))
 	first := do(t, f, 1, acquire(1, 1, true))[0].Version
@@ -279,7 +279,7 @@ func TestEachRemovalIsOneEvent(t *testing.T) {
 // TestEventsOfCollectionsHaveNoValue: nobody could read it.
 func TestEventsOfCollectionsHaveNoValue(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	start := f.Read(op.Follow{Prefix: true, Limit: 1}, 0, nil)
 	at, err := op.DecodeCursor(start.Next)
 	if err != nil {

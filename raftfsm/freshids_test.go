@@ -49,7 +49,7 @@ func TestNoIDIsGivenOutTwice(t *testing.T) {
 			snapshot []byte
 			events   []string
 		}
-		f, now, restores := New(Config{}), int64(1_800_000_000_000), uint64(0)
+		f, now, restores := newFSM(), int64(1_800_000_000_000), uint64(0)
 		given, events := map[string]bool{}, []string(nil)
 		note := func(kind string, id any) string {
 			name := fmt.Sprint(kind, " ", id)
@@ -92,7 +92,7 @@ func TestNoIDIsGivenOutTwice(t *testing.T) {
 			case "recover":
 				f = revived(t, from.snapshot, now)
 			case "new cluster":
-				f = New(Config{})
+				f = newFSM()
 				fallthrough
 			default:
 				restoreInto(t, f, from.snapshot, restores, now)
@@ -122,7 +122,7 @@ func TestJobNumbersDifferAfterSeriesOfRestores(t *testing.T) {
 		}
 		return string(jobs.List[0])
 	}
-	first := New(Config{})
+	first := newFSM()
 	push(first, start, start+3_600_000)
 	numberAfter := func(seconds ...int64) (number string) {
 		f := first
@@ -159,7 +159,7 @@ func allEvents(t failer, f *FSM, now int64) (bodies []string) {
 func TestEventsThatEndBeforeAGapCountAsMissed(t *testing.T) {
 	t.Parallel()
 	const start = 1_800_000_000_000
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, start, emit("k", []byte("a"), 5000), emit("k", []byte("b"), 5000))
 	f = revived(t, persist(t, takeSnapshot(t, f)), start+1000)
 	do(t, f, start+1000, emit("k", []byte("c"), 5000), emit("k", []byte("d"), 60_000))

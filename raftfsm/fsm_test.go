@@ -14,7 +14,7 @@ import (
 
 func TestApplyBatchAnswersEachLog(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	answers := f.ApplyBatch([]*raft.Log{
 		commandLog(3, entryOf(1, nil, set("a", "1"), op.Delete{Key: []byte("b")})),
 		{Index: 4, Type: raft.LogConfiguration, Data: []byte("not an entry")},
@@ -37,7 +37,7 @@ func TestApplyBatchAnswersEachLog(t *testing.T) {
 
 func TestConfigurationAdvancesTheIndexOnly(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 5, set("a", "1"))
 	before := f.Mark()
 	if answer := f.Apply(&raft.Log{Index: 9, Type: raft.LogConfiguration}); answer != nil {
@@ -111,7 +111,7 @@ func checkHalted(t *testing.T, f *FSM) {
 	if _, err := f.Snapshot(); err == nil {
 		t.Error("it takes a snapshot")
 	}
-	if err := restore(f, persist(t, takeSnapshot(t, New(Config{})))); err == nil {
+	if err := restore(f, persist(t, takeSnapshot(t, newFSM()))); err == nil {
 		t.Error("it restores a snapshot")
 	}
 	if err := f.Wait(t.Context(), f.Applied()+1); err == nil {
@@ -129,7 +129,7 @@ func TestUnknownCodeIsFoundInTheError(t *testing.T) {
 	t.Parallel()
 	var eb op.EntryBuilder
 	eb.Add([]byte{0x94, 0, 0, 0, 0x91, 127})
-	err, _ := New(Config{}).Apply(commandLog(1, eb.Build(0, nil))).(error)
+	err, _ := newFSM().Apply(commandLog(1, eb.Build(0, nil))).(error)
 	var unknown *op.UnknownCodeError
 	if !errors.As(err, &unknown) || unknown.Code != 127 {
 		t.Errorf("error %v, want an UnknownCodeError of code 127", err)
@@ -138,7 +138,7 @@ func TestUnknownCodeIsFoundInTheError(t *testing.T) {
 
 func TestSettings(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	if got := f.Stats().Settings.MaxBytes; got != op.DefaultMaxBytes {
 		t.Errorf("limit %d of a new group, want %d", got, int64(op.DefaultMaxBytes))
 	}
@@ -167,7 +167,7 @@ func TestDigestTellsStatesApart(t *testing.T) {
 		{"a deadline", [][]byte{entryOf(0, nil, op.Set{Key: []byte("a"), Value: []byte("1"), TTL: 9})}},
 		{"protection", [][]byte{entryOf(0, nil, protected)}},
 		{"a time", [][]byte{entryOf(1, nil, set("a", "1"))}},
-		{"a limit", [][]byte{entryOf(0, nil, set("a", "1"), op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30}})}},
+		{"a limit", [][]byte{entryOf(0, nil, set("a", "1"), op.Configure{Settings: current(op.GroupSettings{MaxBytes: 1 << 30})})}},
 		{"a removed record", [][]byte{entryOf(0, nil, set("a", "1"), op.Delete{Key: []byte("a")})}},
 		{"two records", [][]byte{entryOf(0, nil, set("a", "1"), set("b", "1"))}},
 		{"in another order", [][]byte{entryOf(0, nil, set("b", "1"), set("a", "1"))}},
@@ -175,7 +175,7 @@ func TestDigestTellsStatesApart(t *testing.T) {
 	}
 	seen := map[uint64]string{}
 	for _, s := range states {
-		f := New(Config{})
+		f := newFSM()
 		for _, e := range s.entries {
 			applyEntry(t, f, e)
 		}
@@ -189,7 +189,7 @@ func TestDigestTellsStatesApart(t *testing.T) {
 
 func TestHistory(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	if _, ok := f.DigestAt(0); ok {
 		t.Error("a new state machine has a mark")
 	}

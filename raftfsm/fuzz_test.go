@@ -59,7 +59,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add(snapshot)
 	f.Add(snapshot[:len(snapshot)-1])
 	f.Add([]byte(magic))
-	f.Add(persist(f, takeSnapshot(f, New(Config{}))))
+	f.Add(persist(f, takeSnapshot(f, newFSM())))
 	f.Fuzz(checkRestore)
 }
 

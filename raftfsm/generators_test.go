@@ -193,10 +193,10 @@ func anyWrite() *rapid.Generator[op.Write] {
 				Owner: rapid.SampledFrom([]uint64{0, op.OwnerNode, 7, 7, 8}).Draw(t, "owner"),
 			}
 		case 16:
-			return op.Configure{Settings: op.GroupSettings{
+			return op.Configure{Settings: current(op.GroupSettings{
 				MaxBytes: rapid.Int64Range(600, 5000).Draw(t, "limit"), Epoch: rapid.Uint64Range(0, 3).Draw(t, "epoch"),
 				Eviction: rapid.SampledFrom([]op.Eviction{op.EvictLRU, op.EvictS3FIFO}).Draw(t, "eviction"),
-			}}
+			})}
 		case 17:
 			return anySplice().Draw(t, "splice")
 		case 18, 19:

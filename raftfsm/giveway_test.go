@@ -17,7 +17,7 @@ func openFor(t failer, f *FSM, time int64, owner uint64) op.Result {
 func TestOneClientCannotTakeAllSessions(t *testing.T) {
 	t.Parallel()
 	const node, greedy, modest = op.OwnerNode, 7, 8
-	f := New(Config{})
+	f := newFSM()
 	first := openFor(t, f, 0, modest).Number
 	ofNode := openFor(t, f, 0, node).Number
 	add := func(session int64, sequence uint64) op.Result {

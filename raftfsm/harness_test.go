@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -96,8 +98,33 @@ func get(f *FSM, key string, clock int64) op.Result {
 	return f.Read(op.Get{Key: []byte(key)}, clock, nil)
 }
 
-func limited(maxBytes int64) *FSM {
-	return New(Config{Group: "g", Settings: op.GroupSettings{MaxBytes: maxBytes}})
+// atLevel returns the settings with the switches of a feature level.
+func atLevel(level uint64, s op.GroupSettings) op.GroupSettings {
+	on := compat.At(level).Switches()
+	return op.GroupSettings{
+		MaxBytes: s.MaxBytes, Epoch: s.Epoch, Eviction: s.Eviction, Rules: s.Rules,
+		Corrected: on.Corrected, LikeRedis: on.LikeRedis, DensePages: on.DensePages, Routine: on.Routine, Compact: on.Compact,
+		SafeEviction: on.SafeEviction, LongRecords: on.LongRecords, Tenants: on.Tenants,
+	}
+}
+
+// current returns the settings with the switches of a new cluster. Only tests of older levels use others.
+func current(s op.GroupSettings) op.GroupSettings { return atLevel(compat.Newest, s) }
+
+func newFSM() *FSM { return limited(op.DefaultMaxBytes) }
+
+func limited(maxBytes int64) *FSM { return limitedAt(compat.Newest, maxBytes) }
+
+func limitedAt(level uint64, maxBytes int64) *FSM {
+	return New(Config{Group: "g", Settings: atLevel(level, op.GroupSettings{MaxBytes: maxBytes})})
+}
+
+func TestHarnessTurnsOnEverySwitch(t *testing.T) {
+	for field, value := range reflect.ValueOf(newFSM().Settings()).Fields() {
+		if value.Kind() == reflect.Bool && !value.Bool() {
+			t.Errorf("%s is off: add it to atLevel", field.Name)
+		}
+	}
 }
 
 // dump is all of a state that replicas must agree on, and the old marks that follow

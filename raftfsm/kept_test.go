@@ -71,7 +71,7 @@ func normal(res op.Result) op.Result {
 
 func TestOnceIsForgottenAtItsEnd(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	o := onceOf(op.Txn{Then: []op.Op{incr("n")}})
 	do(t, f, 0, o)
 	if res := do(t, f, 999, o)[0]; !res.Found {
@@ -98,7 +98,7 @@ func TestOnceIsNeverEvicted(t *testing.T) {
 
 func TestOnceRefusesAnAnswerTooLargeToKeep(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 0, op.Set{Key: []byte("a"), Value: make([]byte, op.MaxKept)})
 	o := onceOf(op.Txn{Then: []op.Op{set("new", ""), op.Get{Key: []byte("a")}}})
 	o.Rationed = true

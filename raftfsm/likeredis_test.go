@@ -12,7 +12,7 @@ import (
 
 func TestEntriesKeepTheirResultsUntilTheSettingLikeRedis(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	list := func(key, name string) string {
 		res := readInLog(t, f, key, name)
 		a, _ := res.Elements()

@@ -31,7 +31,7 @@ func TestLocksGoByTheBook(t *testing.T) {
 			holds bool
 		}
 		const of, long = 3, 1000
-		f, now, leases := New(Config{}), int64(1000), map[uint64]*lease{}
+		f, now, leases := newFSM(), int64(1000), map[uint64]*lease{}
 		var order []uint64 // of all tokens that were given out
 		alive := func(token uint64) bool { return leases[token] != nil && leases[token].ends > now }
 		free := func() (free int64) {
@@ -156,7 +156,7 @@ func TestLocksGoByTheBook(t *testing.T) {
 func TestALeaseThatAnElectionCutsShortLastsALittleLonger(t *testing.T) {
 	t.Parallel()
 	const hour = 3600_000
-	f := New(Config{})
+	f := newFSM()
 	abandoned := do(t, f, 10_000, op.Acquire{Name: []byte("abandoned"), Units: 1, Of: 1, TTL: 1000})[0].Version
 	held := do(t, f, 12_000, acquire(1, 1, false))[0].Version
 	renew := func(name string, token uint64, time int64) bool {
@@ -182,7 +182,7 @@ func TestALeaseThatAnElectionCutsShortLastsALittleLonger(t *testing.T) {
 
 func TestATokenIsAdmittedOnlySoonAfterItsHolderWasSeen(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	write := func(time, since int64, key string) *op.Error {
 		return do(t, f, time, op.Fenced{Name: lockName, Token: 5, Since: since, Op: set(key, "")})[0].Err
 	}
@@ -205,7 +205,7 @@ func TestATokenIsAdmittedOnlySoonAfterItsHolderWasSeen(t *testing.T) {
 func TestLimitsAreExact(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		f, now := New(Config{}), int64(1_000_000)
+		f, now := newFSM(), int64(1_000_000)
 		burst, interval := rapid.Int64Range(1, 20).Draw(t, "burst"), rapid.Int64Range(1, 50_000).Draw(t, "interval")
 		var taken []int64 // when, for each unit
 		t.Repeat(map[string]func(*rapid.T){
@@ -264,7 +264,7 @@ func TestLocksWorkWithoutMemory(t *testing.T) {
 	second := do(t, f, 1, acquire(1, 1, true))[0].Version
 	for i := 0; do(t, f, 1, op.Set{Key: fmt.Append(nil, i), Protect: true})[0].Err == nil; i++ {
 	}
-	do(t, f, 2, op.Configure{Settings: op.GroupSettings{MaxBytes: 1000}}) // now there is less than nothing
+	do(t, f, 2, op.Configure{Settings: current(op.GroupSettings{MaxBytes: 1000})}) // now there is less than nothing
 	if res := do(t, f, 3, acquire(1, 1, true))[0]; !res.Err.Is(op.ErrOutOfMemory) {
 		t.Errorf("a new waiter: %+v; want no room for it", res)
 	}
@@ -283,7 +283,7 @@ func TestLocksWorkWithoutMemory(t *testing.T) {
 // TestALockHasRoomForSoManyPlaces: then others are refused, and leave nothing.
 func TestALockHasRoomForSoManyPlaces(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 1, acquire(1, 1, true), acquire(1, 1, true))
 	key := op.LockKey(lockName)
 	rec, _ := f.state.Lookup(key)

@@ -9,7 +9,7 @@ import (
 
 func TestLongBlocksAreWrittenAndReadInParts(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	for i := range 1000 {
 		do(t, f, 0, set(fmt.Sprint("{s}", i), strings.Repeat("v", 3*i)))
 	}

@@ -27,7 +27,7 @@ func (l *looked) take(i int, res *op.Result) (more bool) {
 func lookupMachines(t *testing.T, n int) []*FSM {
 	var machines []*FSM
 	for i := range n {
-		f := New(Config{})
+		f := newFSM()
 		for k := range 40 {
 			ttl := int64(0)
 			if k%4 == 3 {
@@ -174,7 +174,7 @@ func TestLookupsTakeNoMemory(t *testing.T) {
 func BenchmarkLookups(b *testing.B) {
 	var machines [4]*FSM
 	for i := range machines {
-		machines[i] = New(Config{})
+		machines[i] = newFSM()
 		for k := i; k < benchKeys; k += len(machines) {
 			do(b, machines[i], 1, op.Set{Key: benchKey(k), Value: make([]byte, benchValue)})
 		}

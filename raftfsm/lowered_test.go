@@ -12,11 +12,11 @@ import (
 func TestALoweredLimitIsReachedBitByBit(t *testing.T) {
 	t.Parallel()
 	const records, kept = 5000, 100
-	f := New(Config{})
+	f := newFSM()
 	fill(t, f, records, 10)
 	each := f.Stats().Bytes / records
 	limit := kept * each
-	do(t, f, 0, op.Configure{Settings: op.GroupSettings{MaxBytes: limit}})
+	do(t, f, 0, op.Configure{Settings: current(op.GroupSettings{MaxBytes: limit})})
 	if s := f.Stats(); s.Evicted > maxBacklog || s.Evicted < maxBacklog-1 || !f.SweepDue(0) {
 		t.Errorf("%d records evicted, sweep due: %v, want about %d and that", s.Evicted, f.SweepDue(0), maxBacklog)
 	}
@@ -50,10 +50,10 @@ func TestALoweredLimitIsReachedBitByBit(t *testing.T) {
 func TestALargeRecordMakesItsRoomAtOnce(t *testing.T) {
 	t.Parallel()
 	const records = 2000
-	f := New(Config{})
+	f := newFSM()
 	fill(t, f, records, 10)
 	limit := f.Stats().Bytes
-	do(t, f, 0, op.Configure{Settings: op.GroupSettings{MaxBytes: limit}})
+	do(t, f, 0, op.Configure{Settings: current(op.GroupSettings{MaxBytes: limit})})
 	do(t, f, 0, op.Set{Key: []byte("large"), Value: make([]byte, limit*9/10)})
 	if s := f.Stats(); s.Bytes > limit || s.Evicted <= maxBacklog {
 		t.Errorf("%d bytes with a limit of %d, %d records evicted", s.Bytes, limit, s.Evicted)

@@ -12,9 +12,6 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-func (m *model) Routine() bool { return m.compact }
-func (m *model) Compact() bool { return m.compact }
-
 func (m *model) Flush(o op.Flush) bool {
 	databases := database.Set{Low: o.Databases, High: o.HighDatabase}
 	for key, it := range m.records {
@@ -75,10 +72,9 @@ func TestFlushedKeysAreAbsent(t *testing.T) {
 	t.Parallel()
 	otherKey := rapid.SampledFrom([]string{"@db1:a", "@db1:{s}a", "@db1:{s}b", "@db15:a", "@db16:a", keyIn(16, "a"), keyIn(16, "{s}a"), keyIn(1023, "{s}a")})
 	rapid.Check(t, func(t *rapid.T) {
-		settings := op.GroupSettings{MaxBytes: 1 << 30, Routine: true, Compact: true}
+		settings := current(op.GroupSettings{MaxBytes: 1 << 30})
 		p := replicaPair{New(Config{Settings: settings}), New(Config{Settings: settings})}
 		m := newModel(settings.MaxBytes)
-		m.compact = true
 		apply := func(t *rapid.T, e entry) {
 			got := p.apply(t, e.encode())
 			if want := m.apply(e, got); !sameResults(got, want) {

@@ -80,13 +80,16 @@ func (m *model) pinned(keys map[string]bool) int64 {
 	return sum
 }
 
+// fullForSessions is never true with today's switches: sessions have a reserve that the model does not exhaust.
+func (m *model) fullForSessions(grow int64) bool { return !m.current && m.pinned(nil)+grow > m.limit }
+
 func noRoom() *op.Error { return &op.Error{Kind: op.KindOutOfMemory} }
 
 func (m *model) OpenSession(ttl int64, owner uint64) (uint64, *op.Error) {
-	if m.pinned(nil)+128 > m.limit && owner != 0 {
+	if m.fullForSessions(128) && owner != 0 {
 		m.freeAnswers(128)
 	}
-	if m.pinned(nil)+128 > m.limit {
+	if m.fullForSessions(128) {
 		return 0, noRoom()
 	}
 	m.opened++
@@ -131,10 +134,10 @@ func (m *model) once(c op.Command, got op.Result) op.Result {
 	if res, answered := x.answers[c.Sequence]; answered {
 		return res
 	}
-	full := m.pinned(nil)+1024 > m.limit
+	full := m.fullForSessions(1024)
 	if full && x.owner != 0 {
 		m.freeAnswers(m.sessions[c.Session].bytes())
-		full = m.pinned(nil)+1024 > m.limit
+		full = m.fullForSessions(1024)
 	}
 	before := m.live()
 	if code := c.Op.Code(); full && code != op.CodeDelete && code != op.CodeMDelete {
@@ -186,6 +189,9 @@ func (m *model) live() (n int) {
 // run applies an operation. Those of many parts, which rehearse on the state, it runs
 // in place, to take everything back if a part fails.
 func (m *model) run(o op.Op) op.Result {
+	if m.current && !m.together {
+		m.overdraft = op.OverdraftOf(o)
+	}
 	switch o := o.(type) {
 	case op.Txn:
 		return m.txn(o)
@@ -272,7 +278,7 @@ func (m *model) attempt(parts []op.Op) ([]op.Result, *op.Error) {
 		case err != nil:
 		case res.Unmet:
 			err = &op.Error{Kind: op.KindConflict}
-		case grows && m.pinned(changed) > m.limit:
+		case grows && !m.fits(m.pinned(changed)):
 			err = noRoom()
 		}
 		if err != nil {
@@ -303,7 +309,7 @@ func (m *model) clone() *model {
 func (m *model) Fits(int64) bool { return false }
 
 func (m *model) Room(grow int64, r op.Ration) *op.Error {
-	if r.Locks > 0 && !m.hasRoomForLock(r.Locks, "") || m.pinned(nil)+grow > m.limit {
+	if r.Locks > 0 && !m.hasRoomForLock(r.Locks, "", 4) || m.pinned(nil)+grow > m.limit {
 		return noRoom()
 	}
 	return nil

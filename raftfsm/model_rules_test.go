@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
@@ -38,15 +39,11 @@ func anyRules(t *rapid.T, limit int64, slots int, prefixes ...string) op.GroupSe
 			rules = append(rules, rule.Rule{Prefix: prefix, Evict: evict, MaxBytes: rapid.Int64Range(0, 3).Draw(t, "quota") << 20})
 		}
 	}
-	settings := op.GroupSettings{
-		MaxBytes: rapid.Int64Range(limit/2, limit).Draw(t, "limit"), Epoch: 3, Corrected: true, LikeRedis: true, Routine: rapid.Bool().Draw(t, "routine"),
+	level := rapid.SampledFrom([]uint64{compat.Newest, compat.Newest, compat.Newest, op.SafeEviction, op.Routine, op.MemoryRules}).Draw(t, "level")
+	return atLevel(level, op.GroupSettings{
+		MaxBytes: rapid.Int64Range(limit/2, limit).Draw(t, "limit"), Epoch: 3,
 		Eviction: op.Eviction(rapid.Uint8Max(uint8(rule.NoEviction)).Draw(t, "policy")), Rules: op.NewGroupRules(rules, slots),
-	}
-	settings.SafeEviction = settings.Routine && rapid.IntRange(0, 3).Draw(t, "level") < 3
-	settings.Compact = settings.SafeEviction
-	settings.LongRecords = settings.SafeEviction && rapid.IntRange(0, 3).Draw(t, "tenants") < 3
-	settings.Tenants = settings.LongRecords
-	return settings
+	})
 }
 
 func TestReplicasAgreeUnderRules(t *testing.T) {

@@ -79,7 +79,7 @@ func TestRepeatsGetTheFirstAnswer(t *testing.T) {
 
 func TestRepeatsInOneEntryAndOutOfOrder(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	open(t, f, 0)
 	results := applyEntry(t, f, entryOfCommands(0, nil, in(7, incr("n")), in(3, incr("n")), in(7, incr("n")), in(3, incr("n")), in(5, incr("n"))))
 	var got []int64
@@ -129,7 +129,7 @@ func TestRefusalsOfASession(t *testing.T) {
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
-			f := New(Config{})
+			f := newFSM()
 			open(t, f, 0)
 			for _, s := range tc.before {
 				run(t, f, s.time, s.Command)
@@ -159,7 +159,7 @@ func TestRefusalsOfASession(t *testing.T) {
 // goes on when it does.
 func TestUnacknowledgedAnswersAreBounded(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	open(t, f, 0)
 	var commands []op.Command
 	for i := range uint64(op.MaxUnacknowledged) {
@@ -188,7 +188,7 @@ func TestUnacknowledgedAnswersAreBounded(t *testing.T) {
 
 func TestSessionsAreBounded(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	short, long := op.OpenSession{TTL: op.MinSessionTTL}, op.OpenSession{TTL: op.MaxSessionTTL}
 	opening := []op.Write{short, short}
 	for range op.MaxSessions - 2 {
@@ -216,7 +216,7 @@ func TestSessionsAreBounded(t *testing.T) {
 // TestSweepRemovesEndedSessions by deadline and then id, within its limit.
 func TestSweepRemovesEndedSessions(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	for range 4 {
 		open(t, f, 0)
 	}
@@ -256,6 +256,9 @@ func TestSweepRemovesEndedSessions(t *testing.T) {
 	}
 }
 
+// withoutSessionReserve returns a group of the last level at which sessions have no memory of their own.
+func withoutSessionReserve(limit int64) *FSM { return limitedAt(op.Routine-1, limit) }
+
 // TestAnswersAndRecordsShareTheLimit. Records of one-byte keys and values cost 66 bytes
 // here, the session 128.
 func TestAnswersAndRecordsShareTheLimit(t *testing.T) {
@@ -281,7 +284,7 @@ func TestAnswersAndRecordsShareTheLimit(t *testing.T) {
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
-			f := limited(limit)
+			f := withoutSessionReserve(limit)
 			do(t, f, 0, tc.filler, op.OpenSession{TTL: op.MinSessionTTL})
 			before := f.Stats()
 			res := run(t, f, 0, in(1, tc.then))
@@ -306,7 +309,7 @@ func TestAnswersAndRecordsShareTheLimit(t *testing.T) {
 // TestWithoutRoomForTheAnswerNothingIsKept: when there is room, the same write is done.
 func TestWithoutRoomForTheAnswerNothingIsKept(t *testing.T) {
 	t.Parallel()
-	f := limited(2000)
+	f := withoutSessionReserve(2000)
 	open(t, f, 0)
 	do(t, f, 0, op.Set{Key: []byte("f"), Value: make([]byte, 1500), Protect: true})
 	for range 2 {
@@ -326,7 +329,7 @@ func TestWithoutRoomForTheAnswerNothingIsKept(t *testing.T) {
 // TestALargeAnswerMayExceedTheLimit by its own size, until it is acknowledged.
 func TestALargeAnswerMayExceedTheLimit(t *testing.T) {
 	t.Parallel()
-	f := limited(4000)
+	f := withoutSessionReserve(4000)
 	open(t, f, 0)
 	do(t, f, 0, op.Set{Key: []byte("f"), Value: make([]byte, 2500), Protect: true})
 	shows := op.Set{Key: []byte("f"), Cond: op.Cond{Kind: op.CondAbsent, Show: true}}
@@ -409,7 +412,7 @@ func TestDigestTellsSessionsApart(t *testing.T) {
 	}
 	seen := map[uint64]string{}
 	for what, steps := range states {
-		f := New(Config{})
+		f := newFSM()
 		for _, s := range steps {
 			run(t, f, s.time, s.Command)
 		}
@@ -423,7 +426,7 @@ func TestDigestTellsSessionsApart(t *testing.T) {
 
 func TestAnswersInASnapshotAreOfItsMoment(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	open(t, f, 0)
 	open(t, f, 0)
 	for i := range uint64(20) {
@@ -455,7 +458,7 @@ const (
 // others, while these move.
 func TestARepeatsAnswerIsItsOwn(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	open(t, f, 0)
 	show := func(value string) op.Set {
 		s := set("k", value)

@@ -37,8 +37,8 @@ func unread(t testing.TB, f *FSM, clock int64, group string) (bodies []string, m
 // their share.
 func TestEventsMakeRoomTheOldestFirst(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
-	do(t, f, 1, op.Configure{Settings: op.GroupSettings{MaxBytes: op.MinMaxBytes, Epoch: 1}})
+	f := newFSM()
+	do(t, f, 1, op.Configure{Settings: current(op.GroupSettings{MaxBytes: op.MinMaxBytes, Epoch: 1})})
 	value := bytes.Repeat([]byte("v"), 1000)
 	for i := range 2000 {
 		if res := do(t, f, 2, emit("a", fmt.Appendf(nil, "%04d%s", i, value), 60_000))[0]; res.Err != nil {
@@ -61,7 +61,7 @@ func TestEventsMakeRoomTheOldestFirst(t *testing.T) {
 func TestAGroupReadsEachEventInOrder(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
-		f, now := New(Config{}), int64(1)
+		f, now := newFSM(), int64(1)
 		emitted, handled := 0, 0
 		type claim struct {
 			token       uint64

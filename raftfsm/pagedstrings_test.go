@@ -17,16 +17,8 @@ import (
 // stringPage is how many bytes of a string a page covers.
 const stringPage = 8160
 
-func stringSettings(limit int64, policy rule.Policy, rules ...rule.Rule) op.GroupSettings {
-	settings := withRules(limit, policy, rules...).Settings
-	settings.DensePages = true
-	settings.Routine = true
-	settings.Compact = true
-	return settings
-}
-
 func withPagedStrings(limit int64, policy rule.Policy, rules ...rule.Rule) *FSM {
-	return New(Config{Group: "g", Settings: stringSettings(limit, policy, rules...)})
+	return New(Config{Group: "g", Settings: withRules(limit, policy, rules...).Settings})
 }
 
 func setRange(key string, at int, part []byte) op.Splice {
@@ -115,7 +107,7 @@ func withoutVersions(res op.Result) op.Result {
 // TestPagedStringsAnswerAsFlatOnes runs the same operations with and without the setting Compact.
 func TestPagedStringsAnswerAsFlatOnes(t *testing.T) {
 	t.Parallel()
-	settings := stringSettings(64<<20, rule.NoEviction)
+	settings := withRules(64<<20, rule.NoEviction).Settings
 	paged := New(Config{Settings: settings})
 	settings.Compact = false
 	flat := New(Config{Settings: settings})
@@ -184,8 +176,8 @@ func TestPagedStringsStayWholeInAFullGroup(t *testing.T) {
 	for now := int64(1); now <= 300; now++ {
 		if now%25 == 0 {
 			other = restored(t, persist(t, takeSnapshot(t, f)))
-			settings := stringSettings(limit, policy(), rule.Rule{Prefix: "a:", Evict: policy().String(), MaxBytes: random.Int64N(2) << 20})
-			both(now, op.Configure{Settings: []op.GroupSettings{settings, stringSettings(limit, rule.Policy(now/25%2))}[random.IntN(2)]})
+			settings := withRules(limit, policy(), rule.Rule{Prefix: "a:", Evict: policy().String(), MaxBytes: random.Int64N(2) << 20}).Settings
+			both(now, op.Configure{Settings: []op.GroupSettings{settings, withRules(limit, rule.Policy(now/25%2)).Settings}[random.IntN(2)]})
 		}
 		i := random.IntN(keys)
 		both(now, []op.Write{op.Sweep{Limit: 2}, op.Expire{Key: []byte(key(i)), TTL: 1 + random.Int64N(40)}, op.Delete{Key: []byte(key(i + 3))}}[random.IntN(3)])

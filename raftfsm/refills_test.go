@@ -13,8 +13,8 @@ import (
 	"github.com/ringraft/ringraft/rule"
 )
 
-func compactSettings(maxBytes int64) op.GroupSettings {
-	return op.GroupSettings{MaxBytes: maxBytes, Corrected: true, LikeRedis: true, DensePages: true, Routine: true, Compact: true}
+func currentSettings(maxBytes int64) op.GroupSettings {
+	return current(op.GroupSettings{MaxBytes: maxBytes})
 }
 
 // twins apply the same entries. Only one can read its log, so the other keeps the records of a restore in memory.
@@ -48,7 +48,7 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 	t.Parallel()
 	const limit = 20_000
 	rapid.Check(t, func(t *rapid.T) {
-		w := newTwins(compactSettings(limit))
+		w := newTwins(currentSettings(limit))
 		value := strings.Repeat("v", 900)
 		want := map[string]bool{}
 		now := int64(1000)
@@ -60,7 +60,7 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 			ops := []op.Write{record}
 			switch rapid.IntRange(0, 4).Draw(t, "beside") {
 			case 0:
-				settings := compactSettings(limit)
+				settings := currentSettings(limit)
 				settings.Eviction = op.Eviction(rapid.IntRange(0, int(rule.NoEviction)).Draw(t, "policy"))
 				ops = append(ops, op.Configure{Settings: settings})
 			case 1, 2, 3:
@@ -94,7 +94,7 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 
 func TestARestoreThatDoesNotFitIsRefused(t *testing.T) {
 	t.Parallel()
-	w := newTwins(compactSettings(2000))
+	w := newTwins(currentSettings(2000))
 	value := strings.Repeat("v", 900)
 	results := w.do(t, 1000, refill(9, "a", value), refill(9, "b", value), refill(9, "c", value))
 	if results[1].Err != nil || !results[2].Err.Is(op.ErrOutOfMemory) {
@@ -105,7 +105,7 @@ func TestARestoreThatDoesNotFitIsRefused(t *testing.T) {
 func TestAReplicaHaltsIfItsLogLacksTheRecordsOfARestore(t *testing.T) {
 	t.Parallel()
 	var halted error
-	f := New(Config{Settings: compactSettings(1000), OnHalt: func(err error) { halted = err }})
+	f := New(Config{Settings: currentSettings(1000), OnHalt: func(err error) { halted = err }})
 	gone := errors.New("gone")
 	f.UseLog(func(uint64) ([]byte, error) { return nil, gone })
 	value := strings.Repeat("v", 800)
@@ -120,7 +120,7 @@ func TestAReplicaHaltsIfItsLogLacksTheRecordsOfARestore(t *testing.T) {
 func TestAFullReplicaChecksASnapshotBeforeItDropsItsState(t *testing.T) {
 	t.Parallel()
 	filled := func(value string, entries int) *FSM {
-		f := New(Config{Settings: compactSettings(10_000)})
+		f := New(Config{Settings: currentSettings(10_000)})
 		for range entries {
 			do(t, f, 1000, set("k", strings.Repeat(value, 6000)))
 		}
@@ -154,7 +154,7 @@ func TestAFullReplicaChecksASnapshotBeforeItDropsItsState(t *testing.T) {
 // TestAHalfKeepsOnlyItsRoomAfterASplit: the two halves of a full group cannot both fill up before they get new limits.
 func TestAHalfKeepsOnlyItsRoomAfterASplit(t *testing.T) {
 	t.Parallel()
-	f := New(Config{Settings: compactSettings(4 << 20)})
+	f := New(Config{Settings: currentSettings(4 << 20)})
 	for i := range 100 {
 		do(t, f, 1000, op.Set{Key: fmt.Append(nil, i), Value: make([]byte, 40<<10)})
 	}
@@ -179,7 +179,7 @@ func TestAHalfKeepsOnlyItsRoomAfterASplit(t *testing.T) {
 // TestARestoreLeavesNoPagesOfAnExpiredCollection.
 func TestARestoreLeavesNoPagesOfAnExpiredCollection(t *testing.T) {
 	t.Parallel()
-	source, target := New(Config{Settings: compactSettings(1 << 20)}), New(Config{Settings: compactSettings(1 << 20)})
+	source, target := New(Config{Settings: currentSettings(1 << 20)}), New(Config{Settings: currentSettings(1 << 20)})
 	key := []byte("list")
 	for range 100 {
 		do(t, source, 1000, op.Element{Key: key, Name: []byte("rpush"), Args: [][]byte{make([]byte, 500)}})
@@ -203,12 +203,12 @@ func TestARestoreLeavesNoPagesOfAnExpiredCollection(t *testing.T) {
 // TestASnapshotIsOutdatedIfItExceedsALowerLimit: other groups get that room.
 func TestASnapshotIsOutdatedIfItExceedsALowerLimit(t *testing.T) {
 	t.Parallel()
-	f := New(Config{Settings: compactSettings(10_000)})
+	f := New(Config{Settings: currentSettings(10_000)})
 	do(t, f, 1000, set("k", strings.Repeat("v", 9000)))
 	persist(t, takeSnapshot(t, f))
 	do(t, f, 1000, op.Delete{Key: []byte("k")})
 	before := f.SnapshotOutdated()
-	do(t, f, 1000, op.Configure{Settings: compactSettings(5000)})
+	do(t, f, 1000, op.Configure{Settings: currentSettings(5000)})
 	if before || !f.SnapshotOutdated() {
 		t.Errorf("it is outdated under the old limit: %t, and under the new one: %t", before, f.SnapshotOutdated())
 	}

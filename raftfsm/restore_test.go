@@ -119,7 +119,7 @@ func TestRestoreSaysWhatIsWrong(t *testing.T) {
 
 func TestRestoreRefusesAnotherSnapshotsHeader(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 0, set("a", "1"))
 	early := persist(t, takeSnapshot(t, f))
 	f.Apply(&raft.Log{Index: 9, Type: raft.LogConfiguration})
@@ -181,7 +181,7 @@ func sealSessions(t failer, h header, digest uint64, blocks, sessions [][]byte) 
 
 func TestRestoreRefusesWhatNoStateWrites(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 0, set("a", "1"), set("b", "2"))
 	slotA, slotB := op.SlotOf([]byte("a")), op.SlotOf([]byte("b"))
 	a, b := blockOf(f.state, slotA), blockOf(f.state, slotB)
@@ -226,7 +226,7 @@ func TestRestoreRefusesWhatNoStateWrites(t *testing.T) {
 				restored(t, test.snapshot)
 				return
 			}
-			err := refuses(t, New(Config{}), test.behaviour, test.snapshot)
+			err := refuses(t, newFSM(), test.behaviour, test.snapshot)
 			if err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("error %v, want one with %q", err, test.want)
 			}
@@ -242,7 +242,7 @@ func TestRestoreTakesNoMemoryForALength(t *testing.T) {
 		binary.BigEndian.PutUint64(snapshot[block:], length)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		refuses(t, New(Config{}), fmt.Sprintf("a block of %d bytes", length), snapshot)
+		refuses(t, newFSM(), fmt.Sprintf("a block of %d bytes", length), snapshot)
 		runtime.ReadMemStats(&after)
 		if got := after.TotalAlloc - before.TotalAlloc; got > 4<<20 {
 			t.Errorf("a length of %d made it allocate %d bytes", length, got)
@@ -351,7 +351,7 @@ func TestRestoreRefusesSessionsThatNoStateHas(t *testing.T) {
 				restored(t, snapshot)
 				return
 			}
-			err := refuses(t, New(Config{}), test.behaviour, snapshot)
+			err := refuses(t, newFSM(), test.behaviour, snapshot)
 			if err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("error %v, want one with %q", err, test.want)
 			}
@@ -374,7 +374,7 @@ func (s watchedSource) Read(p []byte) (int, error) {
 // TestMemoryHeldCountsWhatIsBeingRestored beside the records that are there until then.
 func TestMemoryHeldCountsWhatIsBeingRestored(t *testing.T) {
 	t.Parallel()
-	f, snapshot := New(Config{}), smallSnapshot(t)
+	f, snapshot := newFSM(), smallSnapshot(t)
 	before, most := f.MemoryHeld(), int64(0)
 	source := watchedSource{iotest.OneByteReader(bytes.NewReader(snapshot)), func() { most = max(most, f.MemoryHeld()) }}
 	if err := f.Restore(io.NopCloser(source)); err != nil {

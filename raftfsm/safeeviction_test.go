@@ -10,14 +10,6 @@ import (
 	"github.com/ringraft/ringraft/rule"
 )
 
-func withSafeEviction(limit int64, policy rule.Policy, rules ...rule.Rule) op.Configure {
-	o := withRules(limit, policy, rules...)
-	o.Settings.Routine = true
-	o.Settings.Compact = true
-	o.Settings.SafeEviction = true
-	return o
-}
-
 // storeKilos writes n values of a kilobyte, none of which may be refused.
 func storeKilos(t *testing.T, f *FSM, prefix string, n int, ttl int64) {
 	t.Helper()
@@ -33,18 +25,18 @@ func storeKilos(t *testing.T, f *FSM, prefix string, n int, ttl int64) {
 func TestKeysWithATTLGoFirstWhileTheyHoldAQuarter(t *testing.T) {
 	t.Parallel()
 	const limit = 100_000
-	older := withSafeEviction(limit, rule.StringsLRU)
+	older := withRules(limit, rule.StringsLRU)
 	older.Settings.SafeEviction = false
 	for name, test := range map[string]struct {
 		settings op.Configure
 		state    int // kilobytes without a TTL
 		spared   bool
 	}{
-		"over a quarter":     {withSafeEviction(limit, rule.StringsLRU), 70, true},
-		"under a quarter":    {withSafeEviction(limit, rule.StringsLRU), 72, false},
-		"LFU":                {withSafeEviction(limit, rule.StringsLFU), 70, true},
-		"a cache with rules": {withSafeEviction(limit, rule.StringsLRU, rule.Rule{Prefix: "cache", Evict: "lru"}), 70, true},
-		"allkeys":            {withSafeEviction(limit, rule.AllKeysLRU), 1, false},
+		"over a quarter":     {withRules(limit, rule.StringsLRU), 70, true},
+		"under a quarter":    {withRules(limit, rule.StringsLRU), 72, false},
+		"LFU":                {withRules(limit, rule.StringsLFU), 70, true},
+		"a cache with rules": {withRules(limit, rule.StringsLRU, rule.Rule{Prefix: "cache", Evict: "lru"}), 70, true},
+		"allkeys":            {withRules(limit, rule.AllKeysLRU), 1, false},
 		"an older level":     {older, 1, false},
 	} {
 		f := limited(limit)
@@ -62,7 +54,7 @@ func TestKeysWithATTLGoFirstWhileTheyHoldAQuarter(t *testing.T) {
 func TestReadsKeepTheOnlyKeyWithATTL(t *testing.T) {
 	t.Parallel()
 	f := limited(100_000)
-	do(t, f, 1, withSafeEviction(100_000, rule.StringsLRU))
+	do(t, f, 1, withRules(100_000, rule.StringsLRU))
 	storeKilos(t, f, "session", 1, 60_000)
 	touched := 0
 	for i := range 300 {
@@ -82,7 +74,7 @@ func TestValuesCachedWithNXLeaveRoomForOtherLocks(t *testing.T) {
 	t.Parallel()
 	for _, cache := range []rule.Rule{{Prefix: "cache", Evict: "lfu"}, {Prefix: "cache", Evict: "lru", MaxBytes: 1 << 20}} {
 		f := limited(5 << 20)
-		do(t, f, 1, withSafeEviction(5<<20, rule.StringsLRU, cache))
+		do(t, f, 1, withRules(5<<20, rule.StringsLRU, cache))
 		for i := range 1500 {
 			if err := do(t, f, 1, clientLock(fmt.Sprintf("cache%04000d", i), 1000))[0].Err; err != nil {
 				t.Fatalf("%+v: %v", cache, err)
@@ -103,7 +95,7 @@ func TestAllKeysPoliciesAcceptAnyLock(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := replicaPair{limited(limit), limited(limit)}
 		policy := rapid.SampledFrom([]rule.Policy{rule.AllKeysLRU, rule.AllKeysLFU}).Draw(t, "policy")
-		p.apply(t, entryOf(1, nil, withSafeEviction(limit, policy)))
+		p.apply(t, entryOf(1, nil, withRules(limit, policy)))
 		locks := map[string]bool{}
 		for step := range uint64(80) {
 			key := fmt.Appendf(nil, "%0300d", rapid.IntRange(0, 30).Draw(t, "key"))

@@ -31,7 +31,7 @@ func TestStateScenarios(t *testing.T) {
 	t.Parallel()
 	scenario.Each(t, "testdata/scenarios/*.txt", func(t *testing.T, path string) {
 		t.Parallel()
-		s := &story{t: t, replicas: []*FSM{New(Config{})}, sessions: map[string]uint64{}, attempts: map[string]op.Attempt{}}
+		s := &story{t: t, replicas: []*FSM{newFSM()}, sessions: map[string]uint64{}, attempts: map[string]op.Attempt{}}
 		scenario.Run(t, path, s.do)
 	})
 }
@@ -131,13 +131,13 @@ func (s *story) keys(f *FSM) (keys []string) {
 
 // eviction lowers the limit of a replica of its own until nothing more goes.
 func (s *story) eviction() string {
-	f := New(Config{})
+	f := newFSM()
 	for _, entry := range s.log {
 		applyEntry(s.t, f, entry)
 	}
 	order := "first:"
 	for before := s.keys(f); ; {
-		do(s.t, f, s.now, op.Configure{Settings: op.GroupSettings{MaxBytes: f.Stats().Bytes - 1, Epoch: math.MaxUint64}})
+		do(s.t, f, s.now, op.Configure{Settings: current(op.GroupSettings{MaxBytes: max(f.Stats().Bytes-1, 1), Epoch: math.MaxUint64})})
 		after := s.keys(f)
 		if len(after) == len(before) {
 			return order + "\nnever: " + strings.Join(after, " ")
@@ -261,7 +261,7 @@ func (s *story) operation(name string, w *scenario.Words) op.Op {
 	case "sweep":
 		return op.Sweep{Limit: int(scenario.Int(s.t, w.Next()))}
 	case "limit":
-		return op.Configure{Settings: op.GroupSettings{MaxBytes: scenario.Int(s.t, w.Next())}}
+		return op.Configure{Settings: current(op.GroupSettings{MaxBytes: scenario.Int(s.t, w.Next())})}
 	}
 	s.t.Fatalf("there is no command %q", name)
 	return nil

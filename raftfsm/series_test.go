@@ -14,7 +14,7 @@ import (
 // TestAPartOfASeriesFailsAlone, and reads see the writes before them.
 func TestAPartOfASeriesFailsAlone(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	n, word := []byte("n"), []byte("word")
 	res := do(t, f, 1, op.Series{Ops: []op.Op{
 		op.Add{Key: n, Delta: 1}, op.Add{Key: n, Delta: 1}, op.Get{Key: n},
@@ -36,7 +36,7 @@ func TestAPartOfASeriesFailsAlone(t *testing.T) {
 // TestASeriesEndsBeforeItsAnswerIsTooLong: what is left can be sent again.
 func TestASeriesEndsBeforeItsAnswerIsTooLong(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	large, n := []byte("large"), []byte("n")
 	do(t, f, 1, op.Set{Key: large, Value: make([]byte, op.SeriesAnswer+1)})
 	add, read := op.Add{Key: n, Delta: 1}, op.Get{Key: large}
@@ -53,7 +53,7 @@ func TestASeriesEndsBeforeItsAnswerIsTooLong(t *testing.T) {
 // before stays as it is.
 func TestLargeValuesChangeInParts(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	key, word := []byte("{s}k"), []byte("{s}word")
 	want := bytes.Repeat([]byte("v"), lru.Lasting+10)
 	do(t, f, 1, op.Set{Key: key, Value: want}, op.Set{Key: word, Value: word})
@@ -90,7 +90,7 @@ func TestLargeValuesChangeInParts(t *testing.T) {
 // TestASpliceOutOfBoundsIsRefused, also if a log holds it.
 func TestASpliceOutOfBoundsIsRefused(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	for _, at := range []int64{-2, 1 << 62} {
 		if res := do(t, f, 1, op.Splice{Key: []byte("k"), At: at, Part: []byte("x"), Max: 9})[0]; res.Err == nil {
 			t.Errorf("at %d: %+v, want a refusal", at, res)

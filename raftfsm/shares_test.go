@@ -48,8 +48,8 @@ func TestNoFloodTakesALockFromARedisClient(t *testing.T) {
 	if res := do(t, f, 1000, op.Set{Key: []byte("cached"), Value: make([]byte, op.MaxLockToken+1), Lock: true})[0]; res.Err != nil {
 		t.Errorf("a value too long for a lock: %v", res.Err)
 	}
-	if res := do(t, f, 1000, op.Expire{Key: []byte("at the same moment"), TTL: 50_000, Lock: true})[0]; !res.Found || f.state.records.attached.rationed.Locks != held {
-		t.Errorf("the second step, without room: %+v, and %d bytes of locks; want it done, and %d", res, f.state.records.attached.rationed.Locks, held)
+	if res := do(t, f, 1000, op.Expire{Key: []byte("at the same moment"), TTL: 50_000, Lock: true})[0]; !res.Found || f.state.records.attached.rationed.Locks <= held {
+		t.Errorf("the second step, without room: %+v, and %d bytes of locks; want it done, and over %d", res, f.state.records.attached.rationed.Locks, held)
 	}
 	if err := flood("protected", op.Set{Value: value, Protect: true}); !err.Is(op.ErrOutOfMemory) {
 		t.Errorf("protected records: %v", err)
@@ -95,7 +95,7 @@ func TestWhatCountsAsALock(t *testing.T) {
 		"renewed":              {[]op.Write{clientLock("l", 1000), op.Expire{Key: key, TTL: hour}}, "lock"},
 		"renewed by a set":     {[]op.Write{clientLock("l", 1000), op.Set{Key: key, Value: []byte("a token"), TTL: hour}}, "lock"},
 		"keeping its end":      {[]op.Write{clientLock("l", 1000), op.Set{Key: key, Value: []byte("x"), KeepTTL: true, KeepProtection: true}}, "lock"},
-		"counted up":           {[]op.Write{op.Set{Key: key, Value: []byte("1"), TTL: 9, Lock: true}, op.Add{Key: key, Delta: 99}}, "lock"},
+		"counted up":           {[]op.Write{op.Set{Key: key, Value: []byte("1"), TTL: 9, Lock: true}, op.Add{Key: key, Delta: 99}}, ""},
 		"kept for ever":        {[]op.Write{clientLock("l", 1000), op.Expire{Key: key}}, "sticky"},
 		"replaced by a value":  {[]op.Write{clientLock("l", 1000), set("l", "v")}, "sticky"},
 		"made long":            {[]op.Write{clientLock("l", 1000), op.Splice{Key: key, At: op.AtEnd, Part: make([]byte, 200), Max: 1000}}, "sticky"},
@@ -130,7 +130,7 @@ func TestWhatCountsAsALock(t *testing.T) {
 func TestASweepEvictsAFormerLock(t *testing.T) {
 	t.Parallel()
 	f := limited(20_000)
-	do(t, f, 1000, clientLock("lock", 10_000), op.Configure{Settings: op.GroupSettings{MaxBytes: 10, Epoch: 1}})
+	do(t, f, 1000, clientLock("lock", 10_000), op.Configure{Settings: current(op.GroupSettings{MaxBytes: 10, Epoch: 1})})
 	if !get(f, "lock", 1000).Found || f.SweepDue(1000) {
 		t.Fatal("a lower limit takes a lock")
 	}

@@ -15,7 +15,7 @@ func TestAStagedTransactionIsAppliedWholeOrNotAtAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	for missing := -1; missing < len(pieces); missing++ {
-		f := New(Config{})
+		f := newFSM()
 		for i, piece := range pieces {
 			if i != missing {
 				do(t, f, 1, piece)
@@ -34,7 +34,7 @@ func TestAStagedTransactionIsAppliedWholeOrNotAtAll(t *testing.T) {
 }
 
 func TestARewriteThatDoesNotFitChangesNothing(t *testing.T) {
-	f, key := New(Config{}), []byte("k")
+	f, key := newFSM(), []byte("k")
 	base := do(t, f, 1, op.Element{Key: key, Name: []byte("rpush"), Args: [][]byte{[]byte("x")}})[0].Version
 	root, page := op.Patch{Middle: f.Read(op.Get{Key: key, Inspect: true}, 1, nil).Value}, op.Patch{Number: 9, Middle: []byte("page")}
 	before := f.Mark().Digest

@@ -24,7 +24,7 @@ func allKeys(f *FSM) string {
 
 func TestValuesDoNotAliasTheLog(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	data := entryOf(0, nil, set("key", "value"))
 	applyEntry(t, f, data)
 	clear(data)
@@ -35,7 +35,7 @@ func TestValuesDoNotAliasTheLog(t *testing.T) {
 
 func TestEmptyValueIsAValue(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 0, set("k", ""))
 	f = restored(t, persist(t, takeSnapshot(t, f)))
 	if res := get(f, "k", 0); !res.Found || len(res.Value) != 0 || res.Version != 1 {
@@ -45,7 +45,7 @@ func TestEmptyValueIsAValue(t *testing.T) {
 
 func TestScanSkipsRecordsPastTheirDeadline(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	var want []string
 	for i := range 500 {
 		o := op.Set{Key: fmt.Appendf(nil, "{s}%03d", i), TTL: 1}
@@ -75,7 +75,7 @@ func TestScanSkipsRecordsPastTheirDeadline(t *testing.T) {
 
 func TestReadsHintAtOldKeys(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	// k3 is in the young quarter.
 	do(t, f, 0, set("k0", ""), set("k1", ""), set("k2", ""), set("k3", ""), op.Set{Key: []byte("p"), Protect: true})
 	var hints []string

@@ -8,8 +8,7 @@ import (
 )
 
 func tenantSettings(rules ...rule.Rule) op.GroupSettings {
-	settings := longSettings(64 << 20)
-	settings.Tenants = true
+	settings := currentSettings(64 << 20)
 	settings.Rules = op.NewGroupRules(rules, op.Slots)
 	return settings
 }
@@ -39,7 +38,7 @@ func TestAStatInATransactionCountsPages(t *testing.T) {
 	t.Parallel()
 	stat := op.Stat{Key: []byte("list")}
 	ops := []op.Op{pushKilos("list", 30), stat}
-	for _, settings := range []op.GroupSettings{longSettings(64 << 20), tenantSettings()} {
+	for _, settings := range []op.GroupSettings{atLevel(op.Transfers, tenantSettings()), tenantSettings()} {
 		f := New(Config{Settings: settings})
 		for _, entry := range [][]op.Write{
 			{op.Txn{Then: ops}},

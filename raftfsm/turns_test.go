@@ -20,7 +20,7 @@ const (
 
 // counting returns a state machine before the entry.
 func counting(t *testing.T) *FSM {
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 1, set("n", "0"))
 	return f
 }

@@ -134,7 +134,7 @@ func TestNothingIsKeptOfWhatCannotBePrepared(t *testing.T) {
 		"no number":                    {op.Prepare{Attempt: attemptOf(1, 1), Ops: []op.Op{add("text")}}, op.KindConflict},
 		"too late":                     {op.Prepare{Attempt: early, Ops: ops}, op.KindUnavailable},
 		"a deadline far ahead":         {op.Prepare{Attempt: late, Ops: ops}, op.KindUnavailable},
-		"no room":                      {op.Prepare{Attempt: attemptOf(1, 1), Ops: []op.Op{set("b", string(make([]byte, 10_000)))}}, op.KindOutOfMemory},
+		"no room":                      {op.Prepare{Attempt: attemptOf(1, 1), Ops: []op.Op{set("b", string(make([]byte, 20_000)))}}, op.KindOutOfMemory},
 		"nothing to prepare":           {op.Prepare{Attempt: attemptOf(1, 1)}, op.KindInvalid},
 		"no id":                        {op.Prepare{Attempt: op.Attempt{Deadline: 2000}, Ops: ops}, op.KindInvalid},
 		"deciding, a compare":          {op.Decide{Attempt: attemptOf(1, 1), Commit: true, Compares: []op.Compare{{Key: []byte("a"), Cond: op.Cond{Kind: op.CondAbsent}}}}, 0},
@@ -214,7 +214,7 @@ func TestRoomIsKeptForWhatIsPrepared(t *testing.T) {
 	if got := f.Stats(); got.Bytes > 4000 || got.Keys == 30 {
 		t.Fatalf("%+v", got)
 	}
-	do(t, f, 3, op.Configure{Settings: op.GroupSettings{MaxBytes: 500}}, op.Finish{Attempt: a, Commit: true})
+	do(t, f, 3, op.Configure{Settings: current(op.GroupSettings{MaxBytes: 500})}, op.Finish{Attempt: a, Commit: true})
 	if got := get(f, "a", 0); len(got.Value) != 700 {
 		t.Errorf("a: %+v", got)
 	}
@@ -237,7 +237,7 @@ func TestDecisionsMakeRoomForRecords(t *testing.T) {
 // TestCountsOfTransactionsAreBounded.
 func TestCountsOfTransactionsAreBounded(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	id := func(i int) op.Attempt {
 		a := attemptOf(0, 1)
 		copy(a.ID, fmt.Sprintf("%08d", i))

@@ -41,7 +41,7 @@ func TestAnswersKeepTheirValues(t *testing.T) {
 	for _, size := range []int{0, 1, 100, 2000, lru.Lasting, lru.Lasting + 1, 7 << 20} {
 		t.Run(fmt.Sprintf("%d bytes", size), func(t *testing.T) {
 			t.Parallel()
-			f := New(Config{})
+			f := newFSM()
 			want := bytes.Repeat([]byte{'w'}, size)
 			do(t, f, 0, set("{s}b", "b"), op.Set{Key: []byte("{s}a"), Value: want})
 			answers := answersOf(t, f, bytes.Repeat([]byte{'o'}, size))
@@ -61,7 +61,7 @@ func TestAnswersKeepTheirValues(t *testing.T) {
 // TestReadersAndWritersShareNoValue is for the race detector.
 func TestReadersAndWritersShareNoValue(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	sizes := []int{10, 3000, lru.Lasting, lru.Lasting + 100}
 	write := func(round int) {
 		for i, size := range sizes {
@@ -95,7 +95,7 @@ func TestReadIntoMemoryDoesNotAllocate(t *testing.T) {
 	if reuse.Poisoning {
 		t.Skip("with the build tag poison, the cache returns copies")
 	}
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 0, set("k", "value"))
 	var get op.Read = op.Get{Key: []byte("k")}
 	memory := make([]byte, 0, 64)
@@ -113,7 +113,7 @@ func TestReadIntoMemoryDoesNotAllocate(t *testing.T) {
 func TestStatsTellOfMemory(t *testing.T) {
 	t.Parallel()
 	const records, size = 5000, 500
-	f := New(Config{})
+	f := newFSM()
 	fill(t, f, records, size)
 	if s := f.Stats(); s.MemoryUsed < records*size || s.MemoryHeld < s.MemoryUsed || s.MemoryHeld > 2*s.MemoryUsed {
 		t.Errorf("%d bytes used, %d held; want over the %d of the values, and at most twice as many held", s.MemoryUsed, s.MemoryHeld, records*size)

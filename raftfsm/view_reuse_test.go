@@ -49,7 +49,7 @@ func TestConcurrentReadsKeepTheirOwnNumbers(t *testing.T) {
 
 func TestPoisonOverwritesWhatOutlivesAView(t *testing.T) {
 	t.Parallel()
-	f := New(Config{})
+	f := newFSM()
 	do(t, f, 0, set("a", "value"))
 	var kept op.Record
 	f.View([]byte("a"), 0, nil, func(v op.View) { kept, _ = v.Lookup([]byte("a")) })

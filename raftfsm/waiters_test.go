@@ -16,7 +16,7 @@ import (
 func TestWaitReturnsAtItsIndex(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		f := New(Config{})
+		f := newFSM()
 		var mu sync.Mutex
 		through := map[uint64]int{}
 		var wg sync.WaitGroup
@@ -69,7 +69,7 @@ func TestWaitFindsAnIndexReachedJustBefore(t *testing.T) {
 func TestWaitEndsWithItsContext(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		f := New(Config{})
+		f := newFSM()
 		var wg sync.WaitGroup
 		for i := range 10 {
 			wg.Go(func() {
@@ -90,7 +90,7 @@ func TestWaitEndsWithItsContext(t *testing.T) {
 func TestWaitEndsWithAHalt(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		f := New(Config{})
+		f := newFSM()
 		errs := make(chan error, 2)
 		for index := range uint64(2) {
 			go func() { errs <- f.Wait(t.Context(), 1+index) }()
@@ -108,10 +108,10 @@ func TestWaitEndsWithAHalt(t *testing.T) {
 func TestWaitEndsWithARestore(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		source := New(Config{})
+		source := newFSM()
 		source.Apply(commandLog(40, entryOf(0, nil, set("a", "1"))))
 		snapshot := persist(t, takeSnapshot(t, source))
-		f := New(Config{})
+		f := newFSM()
 		errs := make(chan error, 1)
 		go func() { errs <- f.Wait(t.Context(), 40) }()
 		synctest.Wait()
