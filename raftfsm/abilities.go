@@ -60,7 +60,7 @@ func (s *state) PageBytes(slot uint16, id uint64) int64 {
 	if !s.settings.Tenants {
 		return 0
 	}
-	return s.records.partitions.pages[collectionID{uint64(slot), id}].bytes
+	return s.records.partitions.PageBytes(slot, id)
 }
 
 // The parts of the state answer these methods.
@@ -69,15 +69,21 @@ func (s *state) Raise(slot uint16, version uint64) { s.records.Raise(slot, versi
 func (s *state) EndSplit(o op.EndSplit)            { s.records.EndSplit(o) }
 func (s *state) Peek(key []byte) (op.Record, bool) { return s.records.Peek(key) }
 
-func (s *state) AcceptsAnyLock(key []byte) bool                { return s.room.AcceptsAnyLock(key) }
-func (s *state) RoomForPieces(cost int64) *op.Error            { return s.room.RoomForPieces(cost) }
-func (s *state) Sweep(limit int) int                           { return s.room.Sweep(limit) }
-func (s *state) Fits(grow int64) bool                          { return s.room.Fits(grow) }
-func (s *state) Room(grow int64, rationed op.Ration) *op.Error { return s.room.Room(grow, rationed) }
-func (s *state) Ruled() bool                                   { return s.room.Ruled() }
+func (s *state) AcceptsAnyLock(key []byte) bool     { return s.records.acceptsAnyLock(key) }
+func (s *state) RoomForPieces(cost int64) *op.Error { return s.evictor.admitStaged(cost) }
+func (s *state) Sweep(limit int) int                { return s.evictor.Sweep(limit) }
+func (s *state) Fits(grow int64) bool               { return s.evictor.fits(grow) }
+func (s *state) Room(grow int64, rationed op.Ration) *op.Error {
+	return s.evictor.admit(grow, rationed)
+}
+func (s *state) Ruled() bool { return s.records.ruled() }
+
+func (s *state) EvictsAllKeys(key []byte) bool {
+	return s.behavior().EvictsAllKeys(s.records.partitions.PolicyOf(key))
+}
 
 func (s *state) EvictDownTo(keep int64, spareLong bool, owner []byte) bool {
-	return s.room.evictDownTo(keep, spareLong, owner)
+	return s.evictor.evictDownTo(keep, spareLong, owner)
 }
 
 func (s *state) Flush(o op.Flush) bool { return s.flushes.Flush(o) }

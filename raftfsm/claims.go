@@ -10,12 +10,12 @@ import (
 func (f *FSM) RuleUse(key []byte) sizing.RuleUse {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	i := f.state.records.partitions.of(key)
+	i := f.state.records.partitions.Of(key)
 	if i == 0 {
 		return sizing.RuleUse{}
 	}
-	p := &f.state.records.partitions.list[i]
-	return sizing.RuleUse{Bytes: p.bytes, Evictable: p.bytes - p.kept, Quota: p.quota}
+	p := f.state.records.partitions.At(i)
+	return sizing.RuleUse{Bytes: p.Bytes, Evictable: p.Bytes - p.Unevictable, Quota: p.Quota}
 }
 
 // SizeOf returns the logical bytes of a key, with all pages.

@@ -218,7 +218,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 			}
 		}
 		if got != want {
-			t.Fatalf("%d pages and ghosts; want %d pages", got, want)
+			t.Fatalf("%d pages and tombstones; want %d pages", got, want)
 		}
 	})
 }

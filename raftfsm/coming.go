@@ -88,7 +88,7 @@ func (br *backupRestore) newComing(restore uint64) *coming {
 // refillSettings are those of the state that a restore fills. Under rules it evicts nothing: collections arrive page by page.
 func (br *backupRestore) refillSettings() op.GroupSettings {
 	settings := br.settings
-	if br.records.partitions.ruled {
+	if br.records.partitions.Ruled() {
 		settings.Eviction, settings.Rules = op.Eviction(rule.NoEviction), ""
 	}
 	return settings
@@ -167,7 +167,7 @@ func (s *state) succeedBy(next *state, own []lru.Ref, freshIDs bool) *state {
 	next.records.owned, next.sessions, next.txns = s.records.owned, s.sessions, s.txns
 	next.time, next.before = s.time, s.before
 	next.records.setSettings(s.settings)
-	next.records.partitions.keepTraffic(s.records.partitions.list)
+	next.records.partitions.KeepTraffic(&s.records.partitions)
 	next.records.feed, next.records.counts = s.records.feed, s.records.counts
 	next.restore.continued = nil
 	if freshIDs {

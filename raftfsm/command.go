@@ -13,18 +13,19 @@ type command struct {
 	position int // in its entry
 
 	// state.Begin resets these for each operation.
-	bytesBefore    int64  // room.committedBytes at the beginning
+	bytesBefore    int64  // evictor.committedBytes at the beginning
 	stampBefore    uint64 // records with higher stamps are the command's own, and are evicted last
-	evicts         bool   // it has stored a record or lowered the limit, so room.idleLimit does not apply
-	sparesSessions bool   // room.idleLimit applies, whatever it stores
-	evictionDue    bool   // room.endCommand must evict
+	evicts         bool   // it has stored a record or lowered the limit, so eviction.Limits.Idle does not apply
+	sparesSessions bool   // eviction.Limits.Idle applies, whatever it stores
+	evictionDue    bool   // evictor.endCommand must evict
 
 	// The function that sets one of these also takes it back. So they are zero between commands.
-	reserved  int64        // bytes to be left for its answer
-	together  bool         // eviction waits for the end of state.Together
-	promised  bool         // room has been kept for what it stores, so no Store fails
-	freeing   bool         // it removes the pages of a ghost, and needs no room
-	overdraft op.Overdraft // how far it may exceed the limits
+	reserved   int64        // bytes to be left for its answer
+	together   bool         // eviction waits for the end of state.Together
+	freeing    bool         // it removes the pages of a tombstone, and needs no admission
+	overcommit op.Overdraft // how far it may exceed the limits
+	// admitted means that the whole write has passed the memory check. Store must not refuse it now: half of a transaction would remain.
+	admitted bool
 
 	// The next command reuses the memory of these.
 	encoded []byte // its answer

@@ -54,7 +54,7 @@ func TestCompactCollectionsChangeNoAnswer(t *testing.T) {
 			if got, want := answer(compact), answer(plain); !bytes.Equal(got, want) {
 				t.Fatalf("command %d, %s %q: %q; want %q", i, e.Name, e.Args, got, want)
 			}
-			if compact.state.room.bytes() < plain.state.room.bytes() {
+			if compact.state.evictor.usage().Total() < plain.state.evictor.usage().Total() {
 				smaller++
 			}
 		}
@@ -89,7 +89,7 @@ func TestCollectionsNeedLittleMoreRoomThanInRedis(t *testing.T) {
 				writes = append(writes, element("key:000000000001", shape.command, strings.Fields(shape.args(added))...))
 			}
 			do(t, f, 1, writes...)
-			got[i] = f.state.room.bytes()
+			got[i] = f.state.evictor.usage().Total()
 			if 3*got[i] > 4*shape.redis[i] {
 				t.Errorf("%s %s, %d elements: %d bytes; want at most 4/3 of %d", shape.command, shape.args(0), elements, got[i], shape.redis[i])
 			}

@@ -47,7 +47,7 @@ func TestDensePagesChangeNoAnswer(t *testing.T) {
 				t.Fatalf("command %d, %s %q: %q; want %q", i, e.Name, e.Args, got, want)
 			}
 		}
-		if got, was := dense.state.room.bytes(), plain.state.room.bytes(); got >= was {
+		if got, was := dense.state.evictor.usage().Total(), plain.state.evictor.usage().Total(); got >= was {
 			t.Errorf("upgrade at %d: %d bytes; want less than %d", upgradeAt, got, was)
 		}
 	}
@@ -62,7 +62,7 @@ func TestDensePagesAddFewBytesToAnElement(t *testing.T) {
 			words := strings.Fields(strings.ReplaceAll(command, "$", fmt.Sprintf("%015d", i)))
 			do(t, f, 1+i/3, element("k", words[0], words[1:]...))
 		}
-		if got := f.state.room.bytes() / elements; got > most {
+		if got := f.state.evictor.usage().Total() / elements; got > most {
 			t.Errorf("%s: %d bytes each; want at most %d", command, got, most)
 		}
 	}

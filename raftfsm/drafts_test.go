@@ -47,8 +47,8 @@ func TestADraftEvictsOnlyWhenItIsCommitted(t *testing.T) {
 		t.Fatalf("the commit: %+v", res)
 	}
 	do(t, f, 1_000_000, op.Sweep{Limit: 1000})
-	if s := f.Stats(); s.Evicted == 0 || s.Bytes > limit || f.state.room.pieces() != 0 || !bytes.Equal(get(f, "k", 2).Value, value) {
-		t.Errorf("after the commit: %+v, %d pending bytes, and a value of %d", s, f.state.room.pieces(), len(get(f, "k", 2).Value))
+	if s := f.Stats(); s.Evicted == 0 || s.Bytes > limit || f.state.evictor.usage().Staged != 0 || !bytes.Equal(get(f, "k", 2).Value, value) {
+		t.Errorf("after the commit: %+v, %d pending bytes, and a value of %d", s, f.state.evictor.usage().Staged, len(get(f, "k", 2).Value))
 	}
 }
 
@@ -66,8 +66,8 @@ func TestADraftWithoutACommitLeavesNothing(t *testing.T) {
 			t.Errorf("discarded %t: the commit has %+v", discarded, res)
 		}
 		wantEmpty(t, f, now)
-		if f.state.room.pieces() != 0 {
-			t.Errorf("discarded %t: %d bytes are pending", discarded, f.state.room.pieces())
+		if f.state.evictor.usage().Staged != 0 {
+			t.Errorf("discarded %t: %d bytes are pending", discarded, f.state.evictor.usage().Staged)
 		}
 	}
 }

@@ -2,219 +2,231 @@ package raftfsm
 
 import (
 	"bytes"
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/eviction"
+	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
+	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
-// This file chooses the records that a full group, or a prefix over its quota, evicts. A command evicts as much as it has added.
-// Sweeps evict what a lowered limit has left.
+// evictor keeps the records, sessions and transactions of a group within its limit and its quotas. A write takes three steps:
+//
+//  1. Admission removes what has expired. It refuses the write if eviction cannot free enough (admit.go).
+//  2. The write changes the records.
+//  3. evict frees as much as the write has added. Sweeps evict what a lowered limit has left.
+//
+// Package eviction computes the limits and chooses the victims. The evictor removes them.
+type evictor struct {
+	*env
+	command  *command
+	sessions *sessions.Table
+	txns     *txns.Table
+	records  *records
+	flushes  *flushes
 
-// eventsShare: events of outboxes may have one in so many bytes of the group. What they have beyond that goes first when the group is
-// full, the oldest first.
-const eventsShare = 4
+	// pages is the whole state, only for op.RemovePages. That rewrites the inner pages of a tree, as any operation would.
+	pages op.State
 
-var _ = [1]struct{}{}[uint8(op.EventKind)-lru.EventKind]
+	// backlog is how many more records the current entry may remove for a lowered limit. Each entry begins with maxBacklog.
+	backlog int
+}
 
-// evict keeps to the limit, as over has it. After a Store it stops before the record just written: forRecord has seen that it fits
-// beside what is never evicted.
+// maxBacklog is how many records an entry evicts beyond those for its own writes. So a limit lowered by gigabytes stalls nobody.
+const maxBacklog = 512
+
+// evict restores the limit after a write. It stops before the record just written, which admission has found to fit.
 //
 // Under rules it waits for the end of the command, which may still need a collection.
-func (rm *room) evict() {
+func (ev *evictor) evict() {
 	switch {
-	case rm.Ruled():
-		rm.command.evictionDue = true
-	case !rm.command.together && !rm.command.freeing:
-		for rm.over(rm.committedBytes()) && (rm.settings.Routine && rm.removeEnded() || rm.evictNext()) {
-		}
+	case ev.records.ruled():
+		ev.command.evictionDue = true
+	case !ev.command.together && !ev.command.freeing:
+		ev.evictToLimit(ev.behavior().ExpiresBetweenEvictions())
 	}
+}
+
+// keepLimit restores the limit after a change of settings, sessions or transactions.
+func (ev *evictor) keepLimit() {
+	ev.reclaim(0)
+	ev.evict()
 }
 
 // endCommand evicts what evict has put off. Quotas come first, so that a prefix over its quota takes nothing from others.
-// Only the root of a collection is evicted. Its pages go as their room is needed, see ghosts.go.
-func (rm *room) endCommand() {
-	if rm.command.evictionDue {
-		for i, g := range rm.records.grown {
-			for rm.records.grown[i].bytes > 0 && rm.overQuota(g.partition) && rm.evictFrom(g.partition) {
-			}
+func (ev *evictor) endCommand() {
+	if ev.command.evictionDue {
+		for i := range ev.records.grown {
+			ev.evictToQuota(i)
 		}
-		for rm.over(rm.committedBytes()) && (rm.removeEnded() || rm.evictNext()) {
-		}
+		ev.evictToLimit(true)
 	}
-	rm.command.evictionDue, rm.records.grown = false, reuse.Empty(rm.records.grown)
+	ev.command.evictionDue = false
+	ev.records.grown = reuse.Empty(ev.records.grown)
 }
 
-// overQuota reports whether a partition has something to evict for its quota.
-func (rm *room) overQuota(partition int) bool {
-	p := &rm.records.partitions.list[partition]
-	return p.quota != 0 && p.bytes > max(p.kept, p.quota)
+func (ev *evictor) evictToLimit(endedFirst bool) {
+	for removed := true; removed && ev.mustFree(0); {
+		removed = endedFirst && ev.removeEnded()
+		if !removed {
+			removed = ev.evictNext()
+		}
+	}
+}
+
+// evictToQuota takes back the growth records.grown[i], as far as it exceeds the quota.
+func (ev *evictor) evictToQuota(i int) {
+	partition := ev.records.grown[i].partition
+	p := ev.records.partitions.At(partition)
+	for removed := true; removed && ev.records.grown[i].bytes > 0 && p.OverQuota(); {
+		removed = ev.evictFrom(partition)
+	}
+}
+
+// mustFree reports whether a record must go before grow more bytes fit. If only a lowered limit is the cause, each call uses up some backlog.
+func (ev *evictor) mustFree(grow int64) bool {
+	usage, limits := ev.usage(), ev.records.limits()
+	bytes := limits.Committed(usage) + grow
+	idle := !ev.command.evicts || ev.command.sparesSessions
+	if bytes <= limits.Max() || idle && bytes <= limits.Idle(usage) {
+		return false
+	}
+	if bytes <= ev.command.bytesBefore {
+		ev.backlog--
+		return ev.backlog >= 0
+	}
+	return true
+}
+
+// evictNext evicts one record of the group. Of a collection it evicts only the root, see tombstones.go.
+func (ev *evictor) evictNext() bool {
+	selector := ev.selector()
+	victim, found := selector.Next()
+	if found {
+		ev.records.evictRecord(&victim)
+	}
+	return found
+}
+
+func (ev *evictor) evictFrom(partition int) bool {
+	selector := ev.selector()
+	victim, found := selector.NextKey(partition)
+	if found {
+		ev.records.evictRecord(&victim)
+	}
+	return found
 }
 
 // overdue reports whether a lowered limit has left something to be evicted.
-func (rm *room) overdue() bool {
-	return rm.nextOverQuota(0) < len(rm.records.partitions.list) || rm.committedBytes() > rm.idleLimit() && rm.evictable() > 0
-}
-
-// nextOverQuota returns the first such partition from one on, or the number of partitions.
-func (rm *room) nextOverQuota(partition int) int {
-	for partition < len(rm.records.partitions.list) && !rm.overQuota(partition) {
-		partition++
-	}
-	return partition
+func (ev *evictor) overdue() bool {
+	p := &ev.records.partitions
+	return p.NextOverQuota(0) < p.Partitions() || ev.committedBytes() > ev.records.limits().Idle(ev.usage()) && ev.records.evictable() > 0
 }
 
 // evictOverdue evicts one record that a lowered limit has left. It advances first, before which no partition is over its quota.
-func (rm *room) evictOverdue(first *int) bool {
-	*first = rm.nextOverQuota(*first)
-	for i := *first; i < len(rm.records.partitions.list); i++ {
-		if rm.overQuota(i) && rm.evictFrom(i) {
+func (ev *evictor) evictOverdue(first *int) bool {
+	p := &ev.records.partitions
+	*first = p.NextOverQuota(*first)
+	for i := *first; i < p.Partitions(); i = p.NextOverQuota(i + 1) {
+		removed := ev.evictFrom(i)
+		if removed {
 			return true
 		}
 	}
-	return rm.command.evicts && rm.committedBytes() > rm.limit() && rm.evictNext()
+	if !ev.command.evicts || ev.committedBytes() <= ev.records.limits().Max() {
+		return false
+	}
+	return ev.evictNext()
 }
 
 // evictSteps is how many records one op.Evict removes at most.
 const evictSteps = 4096
 
 // evictDownTo is for op.Evict and op.EvictOwn. It leaves the events of outboxes.
-func (rm *room) evictDownTo(keep int64, spareLong bool, owner []byte) (done bool) {
-	partition := anyPartition
+func (ev *evictor) evictDownTo(keep int64, spareLong bool, owner []byte) (done bool) {
+	partition := eviction.AnyPartition
 	if len(owner) > 0 {
-		partition = rm.records.partitions.of(owner)
+		partition = ev.records.partitions.Of(owner)
 	}
 	spared := 0
 	for range evictSteps {
-		if rm.committedBytes() <= keep {
+		if ev.committedBytes() <= keep {
 			return true
 		}
-		removed := rm.removeEnded()
+		removed := ev.removeEnded()
 		if removed {
 			continue
 		}
-		victim, found := rm.victim(partition)
+		selector := ev.selector()
+		victim, found := selector.NextKey(partition)
 		switch {
-		case !found, victim.Stamp > rm.command.stampBefore, spared == lockedVictims:
+		case !found, victim.Stamp > ev.command.stampBefore, spared == eviction.MaxSkipped:
 			return true
-		case spareLong && rm.records.partitions.sizeOf(&victim) > op.MaxValueLimit, bytes.Equal(victim.Key, owner):
-			rm.records.use(victim.Slot, bytes.Clone(victim.Key))
+		case spareLong && ev.records.partitions.SizeOf(&victim) > op.MaxValueLimit, bytes.Equal(victim.Key, owner):
+			ev.Use(victim)
 			spared++
 		default:
-			rm.records.evictRecord(&victim)
+			ev.records.evictRecord(&victim)
 		}
 	}
 	return false
 }
 
-// evictable returns how many bytes eviction can free. Under rules, events keep their share.
-func (rm *room) evictable() int64 {
-	events := rm.records.cache.EventBytes()
-	if rm.records.partitions.ruled {
-		events = max(0, events-rm.settings.MaxBytes/eventsShare)
-	}
-	return rm.records.partitions.evictable + events
-}
-
 // fillsUp reports whether so much is used that the order of eviction soon matters.
-func (rm *room) fillsUp(p *partition) bool {
-	return rm.bytes() > rm.settings.MaxBytes/2 || p.quota != 0 && p.bytes > p.quota/2
+func (ev *evictor) fillsUp(p *eviction.Partition) bool {
+	return ev.usage().Total() > ev.settings.MaxBytes/2 || p.Quota != 0 && p.Bytes > p.Quota/2
 }
 
-// evictNext evicts one record of the group: an event, if there is nothing else or events have more than their share.
-func (rm *room) evictNext() bool {
-	event, anyEvent := rm.records.cache.OldestEvent()
-	crowded := rm.records.cache.EventBytes() > rm.settings.MaxBytes/eventsShare
-	victim, ok := event, anyEvent && (crowded || !rm.records.partitions.ruled)
-	if !crowded || event.Stamp > rm.command.stampBefore {
-		if other, anyOther := rm.victim(anyPartition); anyOther && (other.Stamp <= rm.command.stampBefore || !ok || event.Stamp > rm.command.stampBefore) {
-			victim, ok = other, true
-		}
+func (ev *evictor) selector() eviction.Selector {
+	return eviction.Selector{
+		Cache: ev.records.cache, Partitions: &ev.records.partitions, Keyspace: ev, MaxBytes: ev.settings.MaxBytes, StampBefore: ev.command.stampBefore,
 	}
-	if ok {
-		rm.records.evictRecord(&victim)
-	}
-	return ok
 }
 
-func (rm *room) evictFrom(partition int) bool {
-	victim, ok := rm.victim(partition)
-	if ok {
-		rm.records.evictRecord(&victim)
-	}
-	return ok
-}
+// The evictor is the selector's eviction.Keyspace.
 
-const anyPartition = -1
-
-// lockedVictims is how many locked collections one search for a victim passes over. A later search continues behind them.
-const lockedVictims = 64
-
-// victim returns the next record to evict, other than events. A collection that a transaction has locked must stay, since changes
-// of its pages are prepared. It counts as used instead.
-func (rm *room) victim(partition int) (lru.Ref, bool) {
-	for passed := 0; passed < lockedVictims; {
-		r, from, ok := rm.volatileVictim(partition)
-		if !ok {
-			r, from, ok = rm.usualVictim(partition)
-		}
-		if ok && rm.pinned(&r) && rm.records.partitions.Policy(from) == lru.TTL { // a use does not change that order
-			r, ok = rm.records.cache.VictimOf(from, lru.LRU, rm.command.stampBefore)
-		}
-		switch {
-		case partition == anyPartition && (!ok || r.Stamp > rm.records.cache.Unclassified().Through) && rm.records.classifySome(): // older ones may be there
-		case ok && rm.mayBeSpared(&r, from) && rm.records.classifying():
-			rm.records.classifySome()
-		case ok && rm.pinned(&r):
-			rm.records.use(r.Slot, bytes.Clone(r.Key))
-			passed++
-		default:
-			return r, ok
-		}
-	}
-	return lru.Ref{}, false
-}
-
-func (rm *room) usualVictim(partition int) (r lru.Ref, from int, ok bool) {
-	if partition == anyPartition {
-		partition = rm.records.cache.Coldest(rm.command.stampBefore)
-	}
-	r, ok = rm.records.cache.VictimOf(partition, rm.records.partitions.Policy(partition), rm.command.stampBefore)
-	return r, partition, ok
-}
-
-// volatileShare: the default policy spares keys without a deadline while evictable keys with one hold over one in so many bytes of the
-// group's limit, or of the quota that is exceeded.
-const volatileShare = 4
-
-// volatileVictim returns the victim for that case. It is never a record that the command has written.
-func (rm *room) volatileVictim(partition int) (r lru.Ref, from int, ok bool) {
-	if !rm.sparesPersistent(partition) {
-		return r, 0, false
-	}
-	if partition == anyPartition {
-		partition = rm.records.cache.ColdestVolatile(rm.command.stampBefore)
-	}
-	r, ok = rm.records.cache.VolatileVictimOf(partition, rm.command.stampBefore)
-	return r, partition, ok && r.Stamp <= rm.command.stampBefore
-}
-
-func (rm *room) sparesPersistent(partition int) bool {
-	if partition == anyPartition {
-		return rm.records.partitions.anyVolatileFirst && rm.records.partitions.volatile > rm.settings.MaxBytes/volatileShare
-	}
-	p := &rm.records.partitions.list[partition]
-	return p.volatileFirst && p.volatile > p.quota/volatileShare
-}
-
-// mayBeSpared reports whether a victim would be spared if more keys with a deadline were counted.
-func (rm *room) mayBeSpared(r *lru.Ref, partition int) bool {
-	return r.Deadline == 0 && rm.records.partitions.list[partition].volatileFirst && int64(rm.records.cache.Expiring()) > rm.records.attached.expiring
-}
-
-func (rm *room) pinned(r *lru.Ref) bool {
-	if rm.settings.Tenants && rm.records.flushed.has(r.Key, &r.Item) { // a use would bring it back
+func (ev *evictor) Pinned(root lru.Ref) bool {
+	if ev.behavior().UnpinsFlushed() && ev.records.flushed.has(root.Key, &root.Item) {
 		return false
 	}
-	return r.Kind == uint8(op.TreeKind) && rm.txns.Locked(r.Key)
+	return ev.txns.Locked(root.Key)
+}
+
+func (ev *evictor) Use(r lru.Ref) { ev.records.use(r.Slot, bytes.Clone(r.Key)) }
+
+func (ev *evictor) HasVolatileKeys() bool {
+	return int64(ev.records.cache.Expiring()) > ev.records.attached.expiring
+}
+
+// With S3-FIFO, a group remembers which new records it has evicted. If such a key comes back, its record counts as used. The lists of
+// these keys are attached records, so snapshots, digests and splits need nothing new. They do not count for max-bytes: otherwise an eviction
+// could need memory. See docs/decisions/0095-eviction-rules.md.
+
+// evictRecord evicts a record, and remembers its key if the policy wants that.
+func (rs *records) evictRecord(victim *lru.Ref) {
+	if !rs.partitions.LFU(victim.Key) || victim.Used || victim.Sticky || victim.Kind == lru.EventKind {
+		rs.change(evicted, victim, lru.Item{})
+		return
+	}
+	trace := rs.cache.Trace(victim.Slot, xxhash.Sum64(victim.Key))
+	rs.change(evicted, victim, lru.Item{})
+	list := rs.evictedList(victim.Slot, trace)
+	rs.change(noted, &list, lru.Item{Value: trace.AddTo(list.Value), Kind: uint8(op.EvictedKind), Protected: true})
+}
+
+// usedAgain reports whether a record that is being stored goes to the queue of used records. hash is that of its key.
+func (rs *records) usedAgain(old *lru.Ref, hash uint64) bool {
+	if !rs.partitions.LFU(old.Key) {
+		return false
+	}
+	trace := rs.cache.Trace(old.Slot, hash)
+	return old.Stamp != 0 || trace.In(rs.evictedList(old.Slot, trace).Value)
+}
+
+func (rs *records) evictedList(slot uint16, trace lru.Trace) lru.Ref {
+	return rs.ref(slot, op.AttachedKey(slot, op.EvictedKind, binary.BigEndian.AppendUint32(nil, trace.List)))
 }

@@ -46,8 +46,8 @@ func (fl *flushes) Flush(o op.Flush) (complete bool) {
 	}
 	old := fl.records.ref(0, []byte(flushKey))
 	fl.records.change(stored, &old, lru.Item{Value: fl.records.flushed.encode(), Kind: uint8(op.TermKind), Protected: true})
-	if !fl.settings.Tenants && fl.records.partitions.hasQuota() {
-		fl.records.reclassify() // sweeps remove before they classify, so flushed records count for no quota
+	if !fl.settings.Tenants && fl.records.partitions.HasQuota() {
+		fl.records.partitions.Reclassify(fl.records.cache) // sweeps remove before they classify, so flushed records count for no quota
 	}
 	fl.records.feed.waits.changedAll()
 	return complete
@@ -91,7 +91,7 @@ func (fl *flushes) markFlushed(databases database.Set) {
 		}
 	}
 	if fl.settings.Tenants {
-		fl.records.partitions.flush(databases, fl.records.cache.Stamp())
+		fl.records.partitions.Flush(databases, fl.records.cache.Stamp())
 	}
 }
 
@@ -202,12 +202,12 @@ func (fl *flushes) load() (err error) {
 		return err
 	}
 	fl.eachFlushed(func(r lru.Ref) { fl.records.flushed.add(&r, 1) })
-	if fl.settings.Tenants && len(fl.records.partitions.list) > 1 { // the records were counted for their rules before the mark was known
+	if fl.settings.Tenants && fl.records.partitions.Partitions() > 1 { // the records were counted for their rules before the mark was known
 		p := &fl.records.partitions
 		unclassified := fl.records.cache.Unclassified()
-		fl.eachFlushed(func(r lru.Ref) { p.add(r.Slot, r.Key, &r.Item, unclassified, -1) })
-		p.setFlushed(&fl.records.flushed.flushMark)
-		fl.eachFlushed(func(r lru.Ref) { p.add(r.Slot, r.Key, &r.Item, unclassified, 1) })
+		fl.eachFlushed(func(r lru.Ref) { p.Add(r.Slot, r.Key, &r.Item, unclassified, -1) })
+		p.SetFlushed(fl.records.flushed.Stamps[:])
+		fl.eachFlushed(func(r lru.Ref) { p.Add(r.Slot, r.Key, &r.Item, unclassified, 1) })
 	}
 	return nil
 }

@@ -178,8 +178,11 @@ func (x *flushFilter) apply(records []lru.Ref) (_ []lru.Ref, err error) {
 	collections := map[uint64]bool{}
 	for i := range records {
 		r := &records[i]
-		if id, paged := pagesOf(r.Slot, &r.Item); paged && x.flushed.has(r.Key, &r.Item) {
-			collections[id.id] = true
+		if r.Kind != uint8(op.TreeKind) || !x.flushed.has(r.Key, &r.Item) {
+			continue
+		}
+		if id, paged := op.PagedID(r.Value); paged {
+			collections[id] = true
 		}
 	}
 	return slices.DeleteFunc(records, func(r lru.Ref) bool {

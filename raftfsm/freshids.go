@@ -39,5 +39,5 @@ func (s *state) skipIDs(now int64, floor uint64) {
 			op.SkipIDs(s, key, now, floor)
 		}
 	}
-	s.room.endCommand()
+	s.evictor.endCommand()
 }

@@ -284,3 +284,9 @@ func fill(t testing.TB, f *FSM, n, size int) {
 
 // cost is the logical bytes of a record.
 func cost(key, value string) int64 { return lru.Cost(len(key), len(value)) }
+
+// hasLeftoverCounts reports whether the partitions of an empty state still count something.
+func hasLeftoverCounts(s *state) bool {
+	p := reflect.ValueOf(&s.records.partitions).Elem()
+	return s.records.partitions.Evictable() != 0 || p.FieldByName("volatile").Int() != 0 || p.FieldByName("pages").Len() != 0
+}

@@ -131,7 +131,7 @@ func TestLookupsHoldNothingWhileTheyWait(t *testing.T) {
 func TestLookupsGiveHints(t *testing.T) {
 	t.Parallel()
 	f := lookupMachines(t, 1)[0]
-	f.state.settings.MaxBytes = f.state.room.bytes()
+	f.state.settings.MaxBytes = f.state.evictor.usage().Total()
 	var hints []string
 	for range 2 {
 		var l Lookups

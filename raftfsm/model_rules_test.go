@@ -163,7 +163,7 @@ func (m *rulesModel) write(o op.Op) {
 // step applies an operation. If it succeeds, it has the effect of a write, which may be nil.
 func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
 	s := m.main.state
-	crowded, settled := s.room.bytes()-flushedBytes(s)+mostGrowth > m.settings.MaxBytes, !s.records.classifying() && o.Code() != op.CodeConfigure
+	crowded, settled := s.evictor.usage().Total()-flushedBytes(s)+mostGrowth > m.settings.MaxBytes, !s.records.classifying() && o.Code() != op.CodeConfigure
 	res := m.apply(t, entryOf(1, nil, o))[0]
 	if res.Err == nil && effect != nil {
 		m.write(effect)
@@ -198,7 +198,7 @@ func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
 			}
 		}
 	}
-	if len(left) < len(m.keys) && s.records.flushed != nil && !s.records.partitions.hasQuota() {
+	if len(left) < len(m.keys) && s.records.flushed != nil && !s.records.partitions.HasQuota() {
 		t.Fatalf("keys were evicted while flushed ones take memory: %+v", m.main.Stats())
 	}
 	m.keys = left
@@ -376,8 +376,8 @@ func TestEvictionsFollowPoliciesAndRules(t *testing.T) {
 			m.step(t, op.Delete{Key: []byte(key)}, op.Delete{Key: []byte(key)})
 		}
 		m.settle(t)
-		if s := m.main.state; s.room.bytes() != 0 || len(s.records.partitions.pages) != 0 || s.records.partitions.evictable != 0 || s.records.partitions.volatile != 0 {
-			t.Fatalf("%d bytes are left without keys: %+v", s.room.bytes(), s.records.partitions)
+		if s := m.main.state; s.evictor.usage().Total() != 0 || hasLeftoverCounts(s) {
+			t.Fatalf("%d bytes are left without keys: %+v", s.evictor.usage().Total(), s.records.partitions)
 		}
 	})
 }

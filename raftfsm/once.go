@@ -6,25 +6,25 @@ import (
 	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
 )
 
-// answerRoom is how many logical bytes must be free before a command of a session runs. They are
+// answerReserve is how many logical bytes must be free before a command of a session runs. They are
 // for its answer, which must be kept once the command has changed something. Answers with many keys
 // or with values can be larger. Each of these may exceed the group's limit by its own size.
-const answerRoom = 1 << 10
+const answerReserve = 1 << 10
 
 // OpenSession opens a session that ends after ttl ms without use. If the group has no room for it,
 // a session that has ended is removed, or other sessions end early.
 func (s *state) OpenSession(ttl int64, owner uint64) (uint64, *op.Error) {
-	if s.sessions.Len() >= op.MaxSessions && !s.room.expireSession() && owner != 0 {
+	if s.sessions.Len() >= op.MaxSessions && !s.evictor.expireSession() && owner != 0 {
 		s.sessions.EndOfBusiestOwners()
 	}
 	if s.sessions.Len() >= op.MaxSessions {
 		return 0, op.Unavailable("the group has %d sessions, its limit", op.MaxSessions)
 	}
-	if err := s.room.forSession(owner, sessions.Cost, sessions.Cost); err != nil {
+	if err := s.evictor.admitSession(owner, sessions.Cost, sessions.Cost); err != nil {
 		return 0, err
 	}
 	x := s.sessions.Open(owner, ttl, s.time)
-	s.room.keepLimit()
+	s.evictor.keepLimit()
 	return x.ID(), nil
 }
 
@@ -64,7 +64,7 @@ func (s *state) once(c *op.Command) (res op.Result) {
 // answer, the command is refused and changes nothing, unless it needs no room itself. The error names
 // the session. It is about this try only, see op.Result.OfThisTry.
 func (s *state) first(x *sessions.Session, c *op.Command) (res op.Result) {
-	full := s.room.forSession(x.Owner(), x.Bytes(), answerRoom)
+	full := s.evictor.admitSession(x.Owner(), x.Bytes(), answerReserve)
 	if full != nil {
 		full.Field = op.FieldSession
 	}
@@ -72,7 +72,7 @@ func (s *state) first(x *sessions.Session, c *op.Command) (res op.Result) {
 		return op.Fail(full)
 	}
 	before := s.records.sum
-	s.command.reserved = answerRoom
+	s.command.reserved = answerReserve
 	res = op.ApplyWrite(s, c.Op.(op.Write))
 	s.command.reserved = 0
 	if full != nil && s.records.sum == before {
@@ -83,10 +83,10 @@ func (s *state) first(x *sessions.Session, c *op.Command) (res op.Result) {
 	}
 	s.command.encoded = res.AppendTo(reuse.Empty(s.command.encoded))
 	s.sessions.Keep(x, c.Sequence, s.command.encoded)
-	if cap(s.command.encoded) > answerRoom {
+	if cap(s.command.encoded) > answerReserve {
 		s.command.encoded = nil
 	}
-	s.room.keepLimit()
+	s.evictor.keepLimit()
 	return res
 }
 
@@ -97,17 +97,17 @@ const (
 	relaxedShare = 8
 )
 
-// forSession makes room for grow more bytes of a session that has held bytes already. If sessions use
+// admitSession admits grow more bytes of a session that has held bytes already. If sessions use
 // too much of the group, the largest ones end early. For a session without an owner no other
 // session ends: such sessions come from old logs, which must have the same result as before.
-func (rm *room) forSession(owner uint64, held, grow int64) *op.Error {
-	if rm.settings.Routine && owner == op.OwnerNode { // a node bounds its writes in flight, and acknowledges their answers
+func (ev *evictor) admitSession(owner uint64, held, grow int64) *op.Error {
+	if ev.behavior().ReservesForTables() && owner == op.OwnerNode { // a node bounds its writes in flight, and acknowledges their answers
 		return nil
 	}
-	err := rm.forTables(grow)
-	if err != nil && owner != 0 && rm.sessions.Bytes() > rm.settings.MaxBytes/crowdedShare {
-		rm.sessions.EndLargest(held, rm.settings.MaxBytes/relaxedShare)
-		err = rm.forTables(grow)
+	err := ev.admitToTables(grow)
+	if err != nil && owner != 0 && ev.sessions.Bytes() > ev.settings.MaxBytes/crowdedShare {
+		ev.sessions.EndLargest(held, ev.settings.MaxBytes/relaxedShare)
+		err = ev.admitToTables(grow)
 	}
 	return err
 }

@@ -274,9 +274,9 @@ func TestAnswersAndRecordsShareTheLimit(t *testing.T) {
 		keys    string
 	}{
 		"an answer evicts":                          {filler(limit-sessions.Cost, false), set("a", "1"), false, "a"},
-		"room for an answer, to the byte":           {filler(limit-sessions.Cost-answerRoom-66, true), set("a", "1"), false, "a f"},
-		"no room for a record and the answer":       {filler(limit-sessions.Cost-answerRoom-65, true), set("a", "1"), true, "f"},
-		"no room for an answer":                     {filler(limit-sessions.Cost-answerRoom+1, true), incr("a"), true, "f"},
+		"room for an answer, to the byte":           {filler(limit-sessions.Cost-answerReserve-66, true), set("a", "1"), false, "a f"},
+		"no room for a record and the answer":       {filler(limit-sessions.Cost-answerReserve-65, true), set("a", "1"), true, "f"},
+		"no room for an answer":                     {filler(limit-sessions.Cost-answerReserve+1, true), incr("a"), true, "f"},
 		"a delete needs no room":                    {filler(limit-sessions.Cost, true), op.Delete{Key: []byte("f")}, false, ""},
 		"nor do deletes of many":                    {filler(limit-sessions.Cost, true), op.MDelete{Keys: [][]byte{[]byte("a"), []byte("f")}}, false, ""},
 		"but one of nothing has no answer":          {filler(limit-sessions.Cost, true), op.Delete{Key: []byte("a")}, true, "f"},
@@ -298,7 +298,7 @@ func TestAnswersAndRecordsShareTheLimit(t *testing.T) {
 			if stats.Bytes > limit {
 				t.Errorf("%d bytes, over the limit", stats.Bytes)
 			}
-			stored := !(errors.Is(res.Err, op.ErrOutOfMemory) && strings.Contains(res.Err.Message, fmt.Sprint(answerRoom)))
+			stored := !(errors.Is(res.Err, op.ErrOutOfMemory) && strings.Contains(res.Err.Message, fmt.Sprint(answerReserve)))
 			if got := stats.SessionBytes > before.SessionBytes; got != stored {
 				t.Errorf("the answer was kept: %v, want %v", got, stored)
 			}

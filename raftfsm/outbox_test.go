@@ -51,7 +51,7 @@ func TestEventsMakeRoomTheOldestFirst(t *testing.T) {
 		}
 	}
 	bodies, missed := unread(t, f, 4, "mail")
-	share := op.MinMaxBytes / eventsShare / 1200
+	share := op.MinMaxBytes / 4 / 1200
 	if len(bodies) < share || len(bodies) > share*5/4 || int(missed)+len(bodies) != 2000 || bodies[len(bodies)-1][:4] != "1999" {
 		t.Errorf("%d events are left, and %d are missing; want about %d left", len(bodies), missed, share)
 	}

@@ -165,29 +165,29 @@ func (f *FSM) Shedding() bool {
 func (rs *records) shedding() bool { return rs.follows() || rs.owned.Open != 0 || rs.foreign() }
 
 // removeForeign removes up to limit records of slots that are gone. Nobody is told, since the records go on elsewhere.
-func (rm *room) removeForeign(limit int) (n int) {
-	if !rm.records.foreign() {
+func (ev *evictor) removeForeign(limit int) (n int) {
+	if !ev.records.foreign() {
 		return 0
 	}
-	next, done, before := rm.records.owned.ownership, true, rm.bytes()
+	next, done, before := ev.records.owned.ownership, true, ev.usage().Total()
 	for done && next.Cleared < op.Slots {
 		if slot := uint16(next.Cleared); next.Gone.has(slot) {
-			n, done = rm.records.clearSlot(slot, n, limit)
+			n, done = ev.records.clearSlot(slot, n, limit)
 		}
 		if done {
 			next.Cleared++
 		}
 	}
-	rm.records.setOwnership(next)
-	rm.giveRoomAway(before - rm.bytes())
+	ev.records.setOwnership(next)
+	ev.lowerLimit(before - ev.usage().Total())
 	return n
 }
 
-// giveRoomAway lowers the limit by the bytes that have moved, until the next Configure. Otherwise both halves of a full group could fill
+// lowerLimit lowers the limit by the bytes that have moved, until the next Configure. Otherwise both halves of a full group could fill
 // up again, and their nodes would have no room for that.
-func (rm *room) giveRoomAway(bytes int64) {
-	if limit := rm.settings.MaxBytes; rm.settings.Compact && limit > op.MinMaxBytes {
-		rm.settings.MaxBytes = max(limit-bytes, op.MinMaxBytes)
+func (ev *evictor) lowerLimit(bytes int64) {
+	if limit := ev.settings.MaxBytes; ev.settings.Compact && limit > op.MinMaxBytes {
+		ev.settings.MaxBytes = max(limit-bytes, op.MinMaxBytes)
 	}
 }
 

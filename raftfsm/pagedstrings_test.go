@@ -42,8 +42,8 @@ func isPaged(f *FSM, key string) bool {
 func wantEmpty(t *testing.T, f *FSM, now int64) {
 	t.Helper()
 	do(t, f, now, op.Sweep{Limit: 100_000})
-	if s := f.state; s.room.bytes() != 0 || s.records.partitions.evictable != 0 || len(s.records.partitions.pages) != 0 {
-		t.Errorf("%d bytes are left: %+v", s.room.bytes(), s.records.partitions)
+	if s := f.state; s.evictor.usage().Total() != 0 || hasLeftoverCounts(s) {
+		t.Errorf("%d bytes are left: %+v", s.evictor.usage().Total(), s.records.partitions)
 	}
 }
 
@@ -216,7 +216,7 @@ func TestPagedStringsStayWholeInAFullGroup(t *testing.T) {
 				t.Fatalf("step %d: %s differs from the model", now, name)
 			}
 		}
-		if used := f.state.room.bytes(); used > f.state.room.limit()+limit/marginShare {
+		if used := f.state.evictor.usage().Total(); used > f.state.records.limits().Max()+f.state.records.limits().Margin() {
 			t.Fatalf("step %d: the group has %d bytes, want at most %d", now, used, limit)
 		}
 	}

@@ -67,8 +67,8 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 				ops = []op.Write{set(fmt.Sprint("old ", i), value+value), record}
 			}
 			w.do(t, now, ops...)
-			if s := w.logged.state; s.restore.coming.bytesInMemory() > 0 && s.room.bytes()+s.restore.coming.bytesInMemory() > limit {
-				t.Fatalf("the group holds %d and %d bytes", s.room.bytes(), s.restore.coming.bytesInMemory())
+			if s := w.logged.state; s.restore.coming.bytesInMemory() > 0 && s.evictor.usage().Total()+s.restore.coming.bytesInMemory() > limit {
+				t.Fatalf("the group holds %d and %d bytes", s.evictor.usage().Total(), s.restore.coming.bytesInMemory())
 			}
 		}
 		if _, err := w.logged.Snapshot(); err == nil || w.logged.MaySnapshot() {

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/eviction"
 )
 
 // This file applies changed rules to a group, and answers questions about them.
@@ -17,21 +18,15 @@ import (
 func (rs *records) setSettings(settings op.GroupSettings) {
 	switched := settings.Tenants != rs.settings.Tenants
 	rs.settings, rs.rulesHash, rs.grown = settings, hashRules(settings.Rules), reuse.Empty(rs.grown)
-	hadQuota := rs.partitions.hasQuota()
-	changed := rs.partitions.configure(settings)
+	hadQuota := rs.partitions.HasQuota()
+	changed := rs.partitions.Configure(settings)
 	if rs.flushed != nil && settings.Tenants {
-		rs.partitions.setFlushed(&rs.flushed.flushMark)
+		rs.partitions.SetFlushed(rs.flushed.Stamps[:])
 	}
-	firstQuota := !settings.Tenants && rs.partitions.hasQuota() && !hadQuota
+	firstQuota := !settings.Tenants && rs.partitions.HasQuota() && !hadQuota
 	if changed || rs.flushed != nil && (switched || firstQuota) { // flushed records must count for no quota
-		rs.reclassify()
+		rs.partitions.Reclassify(rs.cache)
 	}
-}
-
-// reclassify makes all records unclassified.
-func (rs *records) reclassify() {
-	rs.partitions.forgetRecords()
-	rs.cache.Reclassify(&rs.partitions)
 }
 
 func hashRules(rules op.GroupRules) uint64 {
@@ -43,39 +38,23 @@ func hashRules(rules op.GroupRules) uint64 {
 
 func (rs *records) classifying() bool { return rs.cache.Unclassified().Through != 0 }
 
-// classifiedTogether is how many records take about as long to classify as one takes to remove.
-const classifiedTogether = 8
-
-// classifySome classifies the oldest unclassified records. It reports whether there were any.
-func (rs *records) classifySome() bool {
-	for i := range classifiedTogether {
-		r, ok := rs.cache.ClassifyNext()
-		if !ok {
-			return i > 0
-		}
-		rs.partitions.add(r.Slot, r.Key, &r.Item, lru.Stamps{}, 1)
-	}
-	return true
-}
-
-func (rm *room) Ruled() bool { return rm.records.partitions.ruled || rm.records.classifying() }
+func (rs *records) ruled() bool { return rs.partitions.Ruled() || rs.classifying() }
 
 func (s *state) QuotaLeft(key []byte) (quota int, left int64) {
-	i := s.records.partitions.of(key)
-	if s.records.partitions.list[i].quota == 0 {
+	i := s.records.partitions.Of(key)
+	if s.records.partitions.At(i).Quota == 0 {
 		return 0, 0
 	}
-	return i, s.room.overdrawn(s.records.partitions.list[i].quota) - s.records.partitions.list[i].kept
+	return i, eviction.Overcommit(s.records.partitions.At(i).Quota, s.command.overcommit) - s.records.partitions.At(i).Unevictable
 }
 
 func (s *state) OverQuota(quota int, grow int64) *op.Error {
-	p := &s.records.partitions.list[quota]
-	return &op.Error{Kind: op.KindOutOfMemory, Message: rulematch.OverQuota(p.prefix, p.policy, grow, p.kept, p.quota)}
+	return s.records.limits().QuotaFull(s.records.partitions.At(quota), grow)
 }
 
 func (s *state) SizeOf(key []byte) int64 {
 	if r := s.records.ref(s.slotHash.SlotOf(key), key); r.Stamp != 0 && !s.records.flushed.has(key, &r.Item) {
-		return s.records.partitions.sizeOf(&r)
+		return s.records.partitions.SizeOf(&r)
 	}
 	return 0
 }
@@ -91,7 +70,7 @@ func (f *FSM) Settings() op.GroupSettings {
 func (f *FSM) Rules() *op.RuleReport {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	return &op.RuleReport{Rules: f.state.records.partitions.statuses(), Applying: f.state.records.classifying()}
+	return &op.RuleReport{Rules: f.state.records.partitions.Statuses(), Applying: f.state.records.classifying()}
 }
 
 // measuredTogether is about how many records one [op.MeasureRule] looks at. Writes wait meanwhile.
@@ -111,7 +90,7 @@ func (v *view) MeasureRule(o op.MeasureRule) (res op.Result) {
 		rank = s.records.cache.Walk(slot, rank, pieceBytes, func(r lru.Ref) {
 			looked++
 			if r.Kind <= lru.OwnKinds && s.records.owned.serves(slot) && !s.records.absent(r.Key, &r.Item, v.now) && matcher.Match(r.Key) == o.Index {
-				res.Number += s.records.partitions.sizeOf(&r)
+				res.Number += s.records.partitions.SizeOf(&r)
 			}
 		})
 		if rank == 0 {

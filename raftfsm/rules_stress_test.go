@@ -48,8 +48,8 @@ func TestDeepTreesLeaveNothingBehind(t *testing.T) {
 		for i := range keys {
 			do(t, f, 1000, op.Delete{Key: []byte(key(i))}, op.Sweep{Limit: 10_000})
 		}
-		if s := f.state; s.room.bytes() != 0 || s.records.partitions.evictable != 0 || len(s.records.partitions.pages) != 0 || s.records.counts.evicted == 0 {
-			t.Errorf("seed %d: %d bytes are left after %d evictions: %+v", seed, s.room.bytes(), s.records.counts.evicted, s.records.partitions)
+		if s := f.state; s.evictor.usage().Total() != 0 || hasLeftoverCounts(s) || s.records.counts.evicted == 0 {
+			t.Errorf("seed %d: %d bytes are left after %d evictions: %+v", seed, s.evictor.usage().Total(), s.records.counts.evicted, s.records.partitions)
 		}
 	}
 }

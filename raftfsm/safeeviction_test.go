@@ -115,7 +115,7 @@ func TestAllKeysPoliciesAcceptAnyLock(t *testing.T) {
 			s := p.main.state
 			rec, _ := s.Peek(key)
 			locks[string(key)] = rec.Lock
-			if rec.Lock && o.Code() == op.CodeAdd || s.records.attached.rationed.Locks > limit/3 || s.room.refusableLockBytes() != 0 {
+			if rec.Lock && o.Code() == op.CodeAdd || s.records.attached.rationed.Locks > limit/3 || !s.records.locks().Admits(op.Ration{Locks: limit / 4}) {
 				t.Fatalf("%+v, and %d bytes of locks", rec, s.records.attached.rationed.Locks)
 			}
 			for key, held := range locks {

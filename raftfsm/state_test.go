@@ -94,7 +94,7 @@ func TestReadsHintAtOldKeys(t *testing.T) {
 	if got := read(all, 1000); len(got) != 0 {
 		t.Errorf("hints %q although nothing will be evicted soon, want none", got)
 	}
-	f.state.settings.MaxBytes = 2*f.state.room.bytes() - 1
+	f.state.settings.MaxBytes = 2*f.state.evictor.usage().Total() - 1
 	if got, want := read(all, 1000), []string{"k0", "k1", "k2"}; !slices.Equal(got, want) {
 		t.Errorf("hints %q, want %q", got, want)
 	}

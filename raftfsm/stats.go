@@ -73,8 +73,8 @@ func (f *FSM) Stats() Stats {
 		Locks:          int64(s.txns.NumLocked()),
 		NamedLocks:     s.records.attached.locks,
 		Waits:          s.records.feed.waits.number.Load(),
-		Bytes:          s.room.bytes(),
-		ProtectedBytes: s.room.fixed(),
+		Bytes:          s.evictor.usage().Total(),
+		ProtectedBytes: s.evictor.unevictable(),
 		SessionBytes:   s.sessions.Bytes(),
 		Evicted:        s.records.counts.evicted,
 		Expired:        s.records.counts.expired,
@@ -134,10 +134,10 @@ func (f *FSM) MemoryHeld() int64 {
 func (f *FSM) Use() sizing.GroupUse {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	rm := &f.state.room
-	use := sizing.GroupUse{Committed: rm.committedBytes(), Pending: rm.bytes() - rm.committedBytes()}
+	ev := &f.state.evictor
+	use := sizing.GroupUse{Committed: ev.committedBytes(), Pending: ev.usage().Total() - ev.committedBytes()}
 	if !f.state.records.follows() {
-		use.Evictable = rm.records.partitions.evictable
+		use.Evictable = ev.records.partitions.Evictable()
 	}
 	return use
 }
@@ -152,7 +152,7 @@ func (f *FSM) SweepDue(clock int64) bool {
 		return false
 	}
 	next, _ := s.records.cache.NextDeadline()
-	return s.records.foreign() || s.records.flushed != nil || s.records.classifying() || past(next.Deadline, now) || s.room.overdue() || s.sessions.Due(now) != nil || s.txns.HasDue(now)
+	return s.records.foreign() || s.records.flushed != nil || s.records.classifying() || past(next.Deadline, now) || s.evictor.overdue() || s.sessions.Due(now) != nil || s.txns.HasDue(now)
 }
 
 // Old reports whether a touch of key would move it in the order of use.

@@ -60,14 +60,14 @@ func (s *state) Finish(a op.Attempt, commit, forget bool) []op.Item {
 	s.released = s.released || len(r.Locks) > 0
 	var items []op.Item
 	if commit {
-		s.command.promised = true
+		s.command.admitted = true
 		s.Together(func() { items = s.carryOut(r.Part) })
-		s.command.promised = false
+		s.command.admitted = false
 	}
 	if !forget {
 		s.txns.Put(txns.NewPart(op.Part{Attempt: r.Part.Attempt, Finished: true, Answer: op.Result{Items: items}}))
 	}
-	s.room.keepLimit()
+	s.evictor.keepLimit()
 	return items
 }
 
@@ -107,7 +107,7 @@ func (s *state) Decide(d op.Decision) *op.Error {
 	r := txns.NewDecision(d)
 	if s.txns.Decision(d.Attempt.ID) != nil {
 		s.txns.Put(r)
-		s.room.keepLimit()
+		s.evictor.keepLimit()
 		return nil
 	}
 	if s.txns.NumDecisions() >= op.MaxDecisions && !s.txns.ForgetDecision(s.time) {
@@ -137,20 +137,20 @@ func (s *state) EndTxn(t op.EndedTxn) {
 		if !hasPlace {
 			return
 		}
-		if err := s.room.forTables(txns.EndedCost); err != nil {
+		if err := s.evictor.admitToTables(txns.EndedCost); err != nil {
 			return
 		}
 	}
 	s.txns.End(t, s.time)
-	s.room.keepLimit()
+	s.evictor.keepLimit()
 }
 
 func (s *state) admit(r *txns.Record) *op.Error {
-	if err := s.room.forTables(r.Bytes); err != nil {
+	if err := s.evictor.admitToTables(r.Bytes); err != nil {
 		return err
 	}
 	s.txns.Put(r)
-	s.room.keepLimit()
+	s.evictor.keepLimit()
 	return nil
 }
 

@@ -25,7 +25,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "onequeue", what: "A read does not count where new records are evicted first.",
-		edits: []edit{{`rs.cache.Use(slot, key, rs.partitions.lfu(key))`, `rs.cache.Use(slot, key, false)`}},
+		edits: []edit{{`rs.cache.Use(slot, key, rs.partitions.LFU(key))`, `rs.cache.Use(slot, key, false)`}},
 		nets:  []net{{"TestWhatIsReadOnceDisplacesNothingElse"}, {"TestStateIsThatOfAPlainMap"}},
 	},
 	{
@@ -72,7 +72,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "localtouch", what: "A read moves the record on its own replica instead of telling the leader.",
-		edits: []edit{{`it.Kind != lru.EventKind && s.room.fillsUp(p) && search.Hint(uint32(v.now/1000))`, `search.Hint(uint32(v.now/1000)); if hinted { s.records.touch(key) }`}},
+		edits: []edit{{`it.Kind != lru.EventKind && s.evictor.fillsUp(p) && search.Hint(uint32(v.now/1000))`, `search.Hint(uint32(v.now/1000)); if hinted { s.records.touch(key) }`}},
 		nets:  []net{order, {"TestReadsHintAtOldKeys"}},
 	},
 	{
@@ -107,7 +107,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "evictprepared", what: "A collection is evicted while a transaction has prepared changes of its pages.",
-		edits: []edit{{`case ok && rm.pinned(&r):`, `case false:`}},
+		edits: []edit{{`case found && s.pinned(&r):`, `case false:`}},
 		nets:  []net{{"TestALockedCollectionIsNotEvicted"}},
 	},
 	{
@@ -117,7 +117,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "noquota", what: "A prefix over its quota evicts the keys of others.",
-		edits: []edit{{`for rm.records.grown[i].bytes > 0 &&`, `for i < 0 &&`}},
+		edits: []edit{{`ev.records.grown[i].bytes > 0 &&`, `i < 0 &&`}},
 		nets:  []net{{"TestAPrefixOverItsQuotaTakesNothingFromOthers"}},
 	},
 
