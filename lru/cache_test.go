@@ -100,11 +100,6 @@ func TestHint(t *testing.T) {
 		{"not for a protected item", []ask{{"p", 9, false}}, nil},
 		{"once for an old item", []ask{{"k0", 9, true}, {"k0", 9, false}}, nil},
 		{"each item has its own", []ask{{"k0", 9, true}, {"k1", 9, true}}, nil},
-		{"not again before it expires", []ask{{"k0", 9, true}, {"k0", 9 + HintExpiry - 1, false}}, nil},
-		{"again when it has expired", []ask{{"k0", 9, true}, {"k0", 9 + HintExpiry, true}, {"k0", 9 + HintExpiry, false}}, nil},
-		{"not for a reader with an earlier second", []ask{{"k0", 9, true}, {"k0", 8, false}}, nil},
-		{"second 0 is a second", []ask{{"k0", 0, true}, {"k0", 0, false}}, nil},
-		{"seconds may wrap", []ask{{"k0", math.MaxUint32, true}, {"k0", HintExpiry - 2, false}, {"k0", HintExpiry - 1, true}}, nil},
 		{"a write clears it", []ask{{"k0", 9, true}, {"k0", 9, true}}, func(c *Cache) {
 			c.Put(0, []byte("k0"), Item{})
 			c.Put(0, []byte("k4"), Item{})
@@ -234,7 +229,10 @@ func TestReadersRunTogether(t *testing.T) {
 func TestOneReaderGetsTheHint(t *testing.T) {
 	t.Parallel()
 	const keys, rounds, readers = 128, 400, 2
-	c := filled(keys)
+	var caches [rounds]*Cache
+	for round := range caches {
+		caches[round] = filled(keys)
+	}
 	var hints, arrived [rounds]atomic.Int32
 	var wg sync.WaitGroup
 	for range readers {
@@ -243,9 +241,9 @@ func TestOneReaderGetsTheHint(t *testing.T) {
 				for arrived[round].Add(1); arrived[round].Load() < readers; { // so that all ask at once
 					runtime.Gosched()
 				}
-				now := uint32(1 + round*HintExpiry)
-				for n := c.nodes.at(c.partitions[0].plain.oldest); n.is(flagOld); n = c.nodes.at(n.younger) {
-					if c.hints.take(n.moved(), now) {
+				c := caches[round]
+				for i := c.partitions[0].plain.oldest; i != 0; i = c.nodes.at(i).younger {
+					if c.Hint(0, c.key(i), 0) {
 						hints[round].Add(1)
 					}
 				}

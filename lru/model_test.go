@@ -16,7 +16,7 @@ type model struct {
 	hash  func([]byte) uint64
 	stamp uint64
 	refs  []Ref
-	hints map[at]uint32 // the second of the last hint
+	hints map[at]bool // read since their last move
 
 	by           Classifier
 	unclassified map[at]bool
@@ -116,13 +116,12 @@ func (m *model) old(slot uint16, key []byte) bool {
 	return oldIn(own) && (costOf(own) >= costOf(twin)/64 || it.Kind != 0) || oldIn(twin) && costOf(twin) >= costOf(own)/64
 }
 
-func (m *model) hint(slot uint16, key []byte, now uint32) bool {
+func (m *model) hint(slot uint16, key []byte) bool {
 	p := at{slot, string(key)}
-	last, hinted := m.hints[p]
-	if !m.old(slot, key) || hinted && int64(now)-int64(last) < HintExpiry {
+	if !m.old(slot, key) || m.refs[m.index(slot, key)].Kind == EventKind || m.hints[p] {
 		return false
 	}
-	m.hints[p] = now
+	m.hints[p] = true
 	return true
 }
 
@@ -297,7 +296,7 @@ var (
 func TestCacheIsItsModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		c, m := New(), &model{hash: hashOf, hints: map[at]uint32{}, by: undivided{}}
+		c, m := New(), &model{hash: hashOf, hints: map[at]bool{}, by: undivided{}}
 		put := func(t *rapid.T) {
 			slot, key, it := anySlot.Draw(t, "slot"), anyKey.Draw(t, "key"), anyItem.Draw(t, "item")
 			if got, want := c.Put(slot, key, it), m.put(slot, key, it); !sameItem(got, want) {
@@ -430,7 +429,7 @@ func TestCacheIsItsModel(t *testing.T) {
 			"hint": func(t *rapid.T) {
 				slot, key := anySlot.Draw(t, "slot"), anyKey.Draw(t, "key")
 				now := rapid.Uint32Range(1, 12).Draw(t, "now")
-				if got, want := c.Hint(slot, key, now), m.hint(slot, key, now); got != want {
+				if got, want := c.Hint(slot, key, now), m.hint(slot, key); got != want {
 					t.Fatalf("Hint(%d, %q, %d) = %v, want %v", slot, key, now, got, want)
 				}
 			},

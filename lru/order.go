@@ -2,8 +2,8 @@ package lru
 
 // order is a list of nodes by ascending stamp, from the old end to the young end. Node 0 stands for none.
 //
-// A list of evictable items marks its oldest three quarters, so that reads need to report the use of those only: an item in the
-// young quarter is far from eviction anyway.
+// A list of evictable items marks its oldest three quarters, so that only their reads need to be logged soon: an item in the
+// young quarter is far from eviction.
 type order struct {
 	nodes            *vector[node]
 	oldest, youngest uint32

@@ -52,6 +52,7 @@ func (s *Search) Replace(value []byte, version uint64) (stamp uint64) {
 	c.setVersion(s.found, version)
 	c.stamp++
 	s.node.setMoved(c.stamp)
+	c.readMarks.clear(s.found)
 	c.attach(s.found)
 	return c.stamp
 }

@@ -15,7 +15,7 @@ const (
 )
 
 // Entry is what one log index holds: [format, marks, time, touches, commands]. Format 2 has no marks, see
-// [Mark]. Touches are keys that were read since the last entry. They move to the recently used end of
+// [Mark]. Touches are keys that were read since they last moved. They move to the recently used end of
 // the list before the commands run.
 type Entry struct {
 	Time    int64 // log time in ms since the Unix epoch, see [GroupClock]

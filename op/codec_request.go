@@ -47,6 +47,8 @@ type Request struct {
 	// node may answer it from the latest state if it changes nothing.
 	Level Level
 	Bound uint64 // of a read: a log index at level Session, ms at level Bounded, else 0
+	// NoTouch says that a read is no use of its keys, so they keep their place in the order of eviction. It needs feature level 60.
+	NoTouch bool
 
 	Session      uint64 // see Command; 0 for reads
 	Sequence     uint64
@@ -64,6 +66,9 @@ type Request struct {
 	Raw []byte
 }
 
+// noTouchBit is Request.NoTouch in the encoded level.
+const noTouchBit = 64
+
 // Command returns the request's command.
 func (req *Request) Command() Command {
 	return Command{Session: req.Session, Sequence: req.Sequence, Acknowledged: req.Acknowledged, Op: req.Op}
@@ -74,7 +79,11 @@ func (req *Request) Command() Command {
 func (req *Request) AppendTo(b []byte) []byte {
 	b = appendArray(b, 4)
 	b = appendUint(b, req.Epoch)
-	b = appendUint(b, uint64(req.Level))
+	level := uint64(req.Level)
+	if req.NoTouch {
+		level |= noTouchBit
+	}
+	b = appendUint(b, level)
 	b = appendUint(b, req.Bound)
 	if req.Raw != nil {
 		return append(b, req.Raw...)
@@ -90,6 +99,8 @@ func DecodeRequest(b []byte) (Request, error) {
 	var req Request
 	req.Epoch = r.uint("epoch")
 	level := r.uint("level")
+	req.NoTouch = level&noTouchBit != 0
+	level &^= noTouchBit
 	if level > uint64(Fallback) {
 		r.fail("level: %d is no read level", level)
 	}

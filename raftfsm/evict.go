@@ -176,11 +176,6 @@ func (ev *evictor) evictDownTo(keep int64, spareLong bool, owner []byte) (done b
 	return false
 }
 
-// fillsUp reports whether so much is used that the order of eviction soon matters.
-func (ev *evictor) fillsUp(p *eviction.Partition) bool {
-	return ev.usage().Total() > ev.settings.MaxBytes/2 || p.Quota != 0 && p.Bytes > p.Quota/2
-}
-
 func (ev *evictor) selector() eviction.Selector {
 	return eviction.Selector{
 		Cache: ev.records.cache, Partitions: &ev.records.partitions, Keyspace: ev, MaxBytes: ev.settings.MaxBytes, StampBefore: ev.command.stampBefore,

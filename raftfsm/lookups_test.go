@@ -127,11 +127,10 @@ func TestLookupsHoldNothingWhileTheyWait(t *testing.T) {
 	}
 }
 
-// TestLookupsGiveHints: for old records, and not twice.
+// TestLookupsGiveHints: once for each record.
 func TestLookupsGiveHints(t *testing.T) {
 	t.Parallel()
 	f := lookupMachines(t, 1)[0]
-	f.state.settings.MaxBytes = f.state.evictor.usage().Total()
 	var hints []string
 	for range 2 {
 		var l Lookups
@@ -141,7 +140,7 @@ func TestLookupsGiveHints(t *testing.T) {
 		}
 		l.Read(1, func(int, *op.Result) bool { return true })
 	}
-	if got, want := fmt.Sprint(hints), "[key-0 key-1]"; got != want {
+	if got, want := fmt.Sprint(hints), "[key-0 key-39 key-1]"; got != want {
 		t.Errorf("hints for %s, want %s", got, want)
 	}
 }

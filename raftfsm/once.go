@@ -73,7 +73,7 @@ func (s *state) first(x *sessions.Session, c *op.Command) (res op.Result) {
 	}
 	before := s.records.sum
 	s.command.reserved = answerReserve
-	res = op.ApplyWrite(s, c.Op.(op.Write))
+	res = s.applyWrite(c.Op)
 	s.command.reserved = 0
 	if full != nil && s.records.sum == before {
 		return op.Fail(full) // nothing has changed

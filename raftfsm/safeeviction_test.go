@@ -59,10 +59,16 @@ func TestReadsKeepTheOnlyKeyWithATTL(t *testing.T) {
 	touched := 0
 	for i := range 300 {
 		var touches [][]byte
-		if !f.Read(op.Get{Key: []byte("session0")}, 1, func(key []byte) { touches = append(touches, key) }).Found {
+		if !f.Read(op.Get{Key: []byte("session0")}, 1, func([]byte) {}).Found {
 			t.Fatalf("it is evicted after %d writes", i)
 		}
-		touched += len(touches)
+		f.CollectReads(0, 1000, true, func(key []byte) bool {
+			touches = append(touches, key)
+			return true
+		})
+		if i >= 50 { // in a short list, a key is old sooner
+			touched += len(touches)
+		}
 		applyEntry(t, f, entryOf(1, touches, kilo("cache", i)))
 	}
 	if touched > 15 {

@@ -73,7 +73,7 @@ func TestScanSkipsRecordsPastTheirDeadline(t *testing.T) {
 	}
 }
 
-func TestReadsHintAtOldKeys(t *testing.T) {
+func TestTheFirstUseOfAKeyGivesAHint(t *testing.T) {
 	t.Parallel()
 	f := newFSM()
 	// k3 is in the young quarter.
@@ -91,22 +91,18 @@ func TestReadsHintAtOldKeys(t *testing.T) {
 		return keys
 	}
 	all := op.MGet{Keys: keys("k0", "k1", "k2", "k3", "p", "absent")}
-	if got := read(all, 1000); len(got) != 0 {
-		t.Errorf("hints %q although nothing will be evicted soon, want none", got)
-	}
-	f.state.settings.MaxBytes = 2*f.state.evictor.usage().Total() - 1
-	if got, want := read(all, 1000), []string{"k0", "k1", "k2"}; !slices.Equal(got, want) {
-		t.Errorf("hints %q, want %q", got, want)
-	}
-	if got := read(all, 1999); len(got) != 0 {
-		t.Errorf("hints %q right after the first ones, want none", got)
-	}
-	if got, want := read(op.Get{Key: []byte("k1")}, 60_000), []string{"k1"}; !slices.Equal(got, want) {
-		t.Errorf("hints %q a minute later, want %q", got, want)
-	}
 	scan := op.Scan{Cursor: op.ScanCursor(0, nil), Last: op.Slots - 1, Limit: 10}
-	if got := read(scan, 120_000); len(got) != 0 {
-		t.Errorf("hints %q from a scan, want none", got)
+	for _, o := range []op.Read{scan, op.MStat{Keys: all.Keys}, op.Stat{Key: all.Keys[0]}, op.Get{Key: all.Keys[0], Inspect: true}} {
+		if got := read(o, 1000); len(got) != 0 {
+			t.Errorf("hints %q from %s, want none", got, o.Code())
+		}
+	}
+	do(t, f, 0, op.Txn{Then: []op.Op{op.Stat{Key: all.Keys[0]}, op.Get{Key: all.Keys[1]}}}, op.Set{Key: all.Keys[2], Cond: op.Cond{Kind: op.CondAbsent}})
+	if got, want := read(all, 1000), []string{"k0", "k3", "p"}; !slices.Equal(got, want) {
+		t.Errorf("hints %q, want %q: the log has used the others", got, want)
+	}
+	if got := read(all, 60_000); len(got) != 0 {
+		t.Errorf("hints %q from a second read, want none", got)
 	}
 	if !f.Old([]byte("k0")) || f.Old([]byte("k3")) || f.Old([]byte("absent")) {
 		t.Error("want k0 old, k3 and an absent key not")
@@ -114,6 +110,9 @@ func TestReadsHintAtOldKeys(t *testing.T) {
 	applyEntry(t, f, entryOf(0, keys("k0", "absent", "p")))
 	if f.Old([]byte("k0")) || !f.Old([]byte("k3")) {
 		t.Error("want k0 young after a touch, and k3 old")
+	}
+	if got, want := read(all, 60_000), []string{"k0", "p"}; !slices.Equal(got, want) {
+		t.Errorf("hints %q after their touches, want %q", got, want)
 	}
 }
 

@@ -91,6 +91,7 @@ func noMemory(err error) *op.Error {
 type directRead struct {
 	epoch, bound uint64
 	level        op.Level
+	noTouch      bool
 	waited       bool // for the memory of its answer
 }
 
@@ -143,5 +144,5 @@ func (c *serverConn) repeatRead(a *answer, size int) {
 	a.size += size
 	c.hold(size)
 	c.mu.Unlock()
-	c.cfg.Handler.Serve(op.Request{Epoch: a.read.epoch, Level: a.read.level, Bound: a.read.bound, Op: a.op}, a)
+	c.cfg.Handler.Serve(op.Request{Epoch: a.read.epoch, Level: a.read.level, Bound: a.read.bound, NoTouch: a.read.noTouch, Op: a.op}, a)
 }

@@ -72,8 +72,8 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "localtouch", what: "A read moves the record on its own replica instead of telling the leader.",
-		edits: []edit{{`it.Kind != lru.EventKind && s.evictor.fillsUp(p) && search.Hint(uint32(v.now/1000))`, `search.Hint(uint32(v.now/1000)); if hinted { s.records.touch(key) }`}},
-		nets:  []net{order, {"TestReadsHintAtOldKeys"}},
+		edits: []edit{{`v.hint != nil && search.NoteRead()`, `v.hint != nil && search.NoteRead(); if hinted { s.records.touch(key) }`}},
+		nets:  []net{order, {"TestTheFirstUseOfAKeyGivesAHint"}},
 	},
 	{
 		name: "staletouch", what: "A touch moves a record that is not old any more, as that of a leader of before would.",
@@ -82,7 +82,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "evictunmoved", what: "A record that was read keeps its place in the order of eviction.",
-		edits: []edit{{`; rs.cache.Old(slot, key) {`, `; false {`}},
+		edits: []edit{{`!rs.hasFlushed(key) && `, `false && `}},
 		nets:  []net{{"TestStateIsThatOfAPlainMap"}},
 	},
 	{

@@ -72,6 +72,7 @@ type Facts struct {
 	NamedSeries       bool `since:"59"` // a series can begin with the names of its keyspace events
 	ReplacedValues    bool `since:"60"` // the meta group remembers the former values of settings and users
 	OwnEviction       bool `since:"60"` // the operation EvictOwn
+	NoTouch           bool `since:"60"` // a request can say that its read is no use
 }
 
 // At returns the facts of a level. All callers share the result, and must not change it.

@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // pageElements is how many elements are read at a time.
@@ -46,6 +47,7 @@ func CollectionAt(key []byte, wallNow func() int64, read func(op.Elements) op.Re
 
 // ReadRemote visits the parts of the collection at key, as [Collection.Read] does. They are read at different instants.
 func ReadRemote(ctx context.Context, c *client.Client, key string, head rdb.Part, visit rdb.Visitor) error {
+	ctx = caller.WithoutTouch(ctx)
 	remote := Collection{Now: func() int64 { return time.Now().UnixMilli() }, Do: func(name string, args ...[]byte) (collection.Answer, error) {
 		texts := make([]string, len(args))
 		for i, arg := range args {

@@ -59,6 +59,8 @@ type Options struct {
 	User  *access.User
 	Level op.Level // of a read
 	Age   uint64   // that the level Bounded allows, in ms
+	// NoTouch says that a read is no use of its keys, see op.Request. It is ignored below feature level 60.
+	NoTouch bool
 	// Seen is what the client has seen of the cluster. Reads at level Session return nothing older.
 	// The answer is noted there. It may be nil for other levels.
 	Seen *Seen
@@ -170,6 +172,7 @@ func (c *Caller) do(ctx context.Context, o op.Op, opts Options) op.Result {
 	if opts.Level == op.Available && mayFallBack(o) {
 		return c.doAvailable(ctx, o, opts)
 	}
+	opts.NoTouch = opts.NoTouch || ctx.Value(noTouchKey{}) != nil
 	a := c.call(o, opts)
 	if c.inside != nil {
 		var cancel context.CancelFunc

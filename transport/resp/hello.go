@@ -31,7 +31,7 @@ func connectionCommands() []row {
 		{Spec: command.Spec{Name: "readwrite", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Summary: "Ends READONLY."}, class: pipeline.Local, serve: setReadOnly(false)},
 		{Spec: command.Spec{Name: "asking", Arity: 1, Flags: command.Fast, Summary: "Does nothing: slots move at once."}, class: pipeline.Local, serve: inClusterMode(agree)},
 		{Spec: command.Spec{Name: "client", Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.KeepsCaching, Summary: "Describes connections."}, class: pipeline.Local,
-			subcommands: slices.Concat(adminSubcommands(admin.ClientCommands()), pauseCommands(), trackingCommands()), barriers: []string{"kill", "list", "pause", "tracking", "unblock", "unpause"}},
+			subcommands: slices.Concat(adminSubcommands(admin.ClientCommands()), pauseCommands(), trackingCommands()), barriers: []string{"kill", "list", "no-touch", "pause", "tracking", "unblock", "unpause"}},
 	}
 }
 

@@ -21,7 +21,7 @@ func multiCommands() []row {
 		{Spec: command.Spec{Name: "multi", Arity: 1, Flags: ofConnection | command.NotQueued, Summary: "Starts a transaction."}, class: pipeline.Local, serve: beginMulti},
 		{Spec: command.Spec{Name: "exec", Arity: 1, Flags: command.NoScript | command.Loading | command.Stale | command.NotQueued | command.RunsQueue, Summary: "Executes all commands in a transaction."}, class: pipeline.Data},
 		{Spec: command.Spec{Name: "discard", Arity: 1, Flags: ofConnection | command.NotQueued, Summary: "Discards a transaction."}, class: pipeline.Local, serve: discard},
-		{Spec: command.Spec{Name: "watch", Arity: -2, Flags: ofConnection | command.NotQueued | command.ReadsKeys, Keys: command.AllKeys, Summary: "Monitors changes to keys to determine the execution of a transaction."}, class: pipeline.Local, serve: watch},
+		{Spec: command.Spec{Name: "watch", Arity: -2, Flags: ofConnection | command.NotQueued | command.ReadsKeys, Keys: command.AllKeys, Use: command.NoUse, Summary: "Monitors changes to keys to determine the execution of a transaction."}, class: pipeline.Local, serve: watch},
 		{Spec: command.Spec{Name: "unwatch", Arity: 1, Flags: ofConnection, Summary: "Forgets about watched keys of a transaction."}, class: pipeline.Local, serve: unwatch},
 	}
 }

@@ -144,7 +144,7 @@ func writes(serve http.HandlerFunc) http.HandlerFunc {
 // ask calls do with a client that has the rights of the request's user, and answers with the document
 // or the error. If too many requests use the cluster already, it waits.
 func (d *Dashboard) ask(out http.ResponseWriter, r *http.Request, limit time.Duration, do func(context.Context, *client.Client) (any, error)) {
-	ctx, cancel := context.WithTimeout(r.Context(), limit)
+	ctx, cancel := context.WithTimeout(caller.WithoutTouch(r.Context()), limit)
 	defer cancel()
 	select {
 	case d.asks <- struct{}{}:

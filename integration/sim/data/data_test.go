@@ -113,7 +113,7 @@ func TestSimWhatIsReadOnceDisplacesNothingElse(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
-		write(0, 800) // hints come when half of the memory is used
+		write(0, 800)
 		if res := c.At("n2", op.Get{Key: []byte("k7")}, op.Local); !res.Found {
 			t.Fatal("a key is gone before the group is full")
 		}

@@ -89,7 +89,7 @@ func startFlusher(t *testing.T) *Flusher {
 // startBatcher returns a batcher of f, and the Raft that it proposes to.
 func startBatcher(t *testing.T, f *Flusher) (*Batcher, *fakeReplica) {
 	r := new(fakeReplica)
-	b := New(f, r, func() int64 { return 77 }, func(int) [][]byte { return nil }, Failure)
+	b := New(f, r, func() int64 { return 77 }, func(int64, int) [][]byte { return nil }, Failure)
 	t.Cleanup(func() {
 		for synctest.Wait(); len(r.inFlight()) > 0; synctest.Wait() {
 			r.finish(nil)

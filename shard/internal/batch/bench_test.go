@@ -38,7 +38,7 @@ func BenchmarkBatcher(b *testing.B) {
 			flushing.Go(func() { f.Run(ctx) })
 			defer flushing.Wait()
 			defer stop()
-			batches := New(f, &instantReplica{make([]op.Result, entryOps)}, func() int64 { return 1 }, func(int) [][]byte { return nil }, Failure)
+			batches := New(f, &instantReplica{make([]op.Result, entryOps)}, func() int64 { return 1 }, func(int64, int) [][]byte { return nil }, Failure)
 			defer batches.Close()
 			b.ReportAllocs()
 			n := 0

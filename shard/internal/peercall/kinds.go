@@ -8,7 +8,7 @@ const (
 	Greet         Kind = 1  // who and where are you? A formation.Greeting → another one; also for non-members
 	Confirm       Kind = 2  // are these terms still yours? → yes or no, a byte each
 	Digest        Kind = 3  // your digest at an index: audit.Question → audit.Answer
-	Touch         Kind = 4  // keys that reads used: reads.TouchRequest → nothing
+	Touch         Kind = 4  // keys that reads used: reads.TouchRequest → reads.TouchReply
 	Status        Kind = 5  // nothing → op.NodeStatus
 	Propose       Kind = 6  // a meta.Command for the meta leader → meta.Result
 	Transfer      Kind = 7  // an op.Transfer for a group's leader → meta.Result

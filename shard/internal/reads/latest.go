@@ -106,7 +106,7 @@ func (r *Replica) handleFresh(requests [][]byte) (answers []byte, ok bool) {
 		if err != nil || req.Level != op.Fresh {
 			return nil, false
 		}
-		res, here := r.readLeased(req.Op.(op.Read))
+		res, here := r.readLeased(req.Op.(op.Read), req.NoTouch)
 		if !here {
 			return nil, false
 		}
@@ -147,7 +147,7 @@ func (r *Replica) decodeRead(request []byte) (op.Request, *op.Error) {
 // readLatest answers a read from a state that is the latest at the leader's time now. If a
 // transaction may change the result, the leader must answer: it waits for the transaction.
 func (r *Replica) readLatest(req op.Request, now int64) op.Result {
-	res, released := r.group.FSM.ReadWhole(req.Op.(op.Read), now, r.hint)
+	res, released := r.group.FSM.ReadWhole(req.Op.(op.Read), now, r.hintUnless(req.NoTouch))
 	if released != nil {
 		return op.Fail(r.group.WrongNodeError(r.group.Raft.Leader(), "the leader must wait for a transaction that may change what is read"))
 	}

@@ -11,37 +11,37 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/group"
 )
 
-// Read answers o at its read level. See op.Request for the bound.
-func (r *Replica) Read(o op.Read, level op.Level, bound uint64, reply op.Replier) {
+// Read answers o at its read level. See op.Request for noTouch and the bound.
+func (r *Replica) Read(o op.Read, noTouch bool, level op.Level, bound uint64, reply op.Replier) {
 	caughtUp := r.NoteReader()
 	postponed := caughtUp != nil && !ShowsLatest(level) && r.waiting.Start(func() {
 		<-caughtUp
-		r.readNow(o, level, bound, reply)
+		r.readNow(o, noTouch, level, bound, reply)
 	})
 	if !postponed {
-		r.readNow(o, level, bound, reply)
+		r.readNow(o, noTouch, level, bound, reply)
 	}
 }
 
-func (r *Replica) readNow(o op.Read, level op.Level, bound uint64, reply op.Replier) {
+func (r *Replica) readNow(o op.Read, noTouch bool, level op.Level, bound uint64, reply op.Replier) {
 	switch level {
 	case op.Bounded:
 		r.group.Raft.Within(time.Duration(bound)*time.Millisecond, func(fresh bool) {
 			if fresh {
-				r.readFinished(o, raftfsm.MaybeAcknowledged, reply)
+				r.readFinished(o, noTouch, raftfsm.MaybeAcknowledged, reply)
 			} else {
 				reply.Reply(op.Fail(r.behindError("cannot show how old it is")))
 			}
 		})
 	case op.Fresh:
-		if !r.ReadFresh(o, reply) {
-			r.Read(o, op.Linearizable, 0, reply)
+		if !r.ReadFresh(o, noTouch, reply) {
+			r.Read(o, noTouch, op.Linearizable, 0, reply)
 		}
 	case op.Fallback:
 		if r.canAnswer(0) {
 			r.Fallbacks.Add(1)
 		}
-		r.Read(o, op.Local, 0, reply)
+		r.Read(o, noTouch, op.Local, 0, reply)
 	case op.Linearizable:
 		if !r.group.Raft.Leads() {
 			reply.Reply(op.Fail(r.group.NotLeaderError()))
@@ -54,7 +54,7 @@ func (r *Replica) readNow(o op.Read, level op.Level, bound uint64, reply op.Repl
 			if err != nil {
 				reply.Reply(op.Fail(r.readIndexError(err)))
 			} else {
-				r.readFinished(o, raftfsm.AllPrepared, reply)
+				r.readFinished(o, noTouch, raftfsm.AllPrepared, reply)
 			}
 		})
 	default: // Local has no bound, nor has Session before the client has seen anything
@@ -63,12 +63,12 @@ func (r *Replica) readNow(o op.Read, level op.Level, bound uint64, reply op.Repl
 			if waits, ok := o.(op.Awaiter); ok && waits.Patience() > 0 {
 				r.await(waits, reply)
 			} else {
-				r.readFinished(o, awaitedAt(bound), reply)
+				r.readFinished(o, noTouch, awaitedAt(bound), reply)
 			}
 		case bound == 0:
 			reply.Reply(op.Fail(r.behindError("has started and is catching up")))
 		default:
-			r.notReached(o, bound, reply)
+			r.notReached(o, noTouch, bound, reply)
 		}
 	}
 }
@@ -106,7 +106,7 @@ func (r *Replica) clockFor(o op.Read) int64 {
 // to ask the leader: that is faster than to wait for the leader's next message. A leader first asks
 // a majority whether it still leads. If it does, nobody can have seen more than its state shows.
 // Then the bound comes from another log, for example from before a restore.
-func (r *Replica) notReached(o op.Read, bound uint64, reply op.Replier) {
+func (r *Replica) notReached(o op.Read, noTouch bool, bound uint64, reply op.Replier) {
 	if !r.group.Raft.Leads() {
 		reply.Reply(op.Fail(r.behindError("has not reached index %d", bound)))
 		return
@@ -118,14 +118,14 @@ func (r *Replica) notReached(o op.Read, bound uint64, reply op.Replier) {
 			reply.Reply(op.Fail(r.readIndexError(err)))
 		case applied < bound:
 			// The read is unavailable if a split has moved its slot. Then bound is an index of the new group.
-			r.readFinished(o, raftfsm.AcknowledgedHere, group.ReplyFunc(func(res op.Result) {
+			r.readFinished(o, noTouch, raftfsm.AcknowledgedHere, group.ReplyFunc(func(res op.Result) {
 				if !res.Err.Is(op.ErrUnavailable) {
 					res = op.Fail(op.BeyondLog(r.group.ID, bound, applied))
 				}
 				reply.Reply(res)
 			}))
 		default:
-			r.readFinished(o, raftfsm.MaybeAcknowledged, reply)
+			r.readFinished(o, noTouch, raftfsm.MaybeAcknowledged, reply)
 		}
 	})
 }

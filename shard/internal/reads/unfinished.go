@@ -22,8 +22,8 @@ const (
 
 // readFinished answers o from the present state, once no awaited transaction writes what it reads. The values of the answer are in
 // memory that is reused, since reply keeps nothing.
-func (r *Replica) readFinished(o op.Read, awaited raftfsm.Awaited, reply op.Replier) {
-	released := r.tryRead(o, awaited, reply)
+func (r *Replica) readFinished(o op.Read, noTouch bool, awaited raftfsm.Awaited, reply op.Replier) {
+	released := r.tryRead(o, noTouch, awaited, reply)
 	switch {
 	case released == nil:
 		return
@@ -31,16 +31,16 @@ func (r *Replica) readFinished(o op.Read, awaited raftfsm.Awaited, reply op.Repl
 		reply.Reply(op.Fail(r.behindError("has not finished a transaction")))
 		return
 	}
-	started := r.waiting.Start(func() { r.awaitRead(o, awaited, released, reply) })
+	started := r.waiting.Start(func() { r.awaitRead(o, noTouch, awaited, released, reply) })
 	if !started {
-		r.stopWaiting(o, awaited, reply, op.Unavailable("%d reads of group %d wait for transactions, the limit, or the replica is stopping", maxLockedReads, r.group.ID))
+		r.stopWaiting(o, noTouch, awaited, reply, op.Unavailable("%d reads of group %d wait for transactions, the limit, or the replica is stopping", maxLockedReads, r.group.ID))
 	}
 }
 
 // tryRead answers o and returns nil, or returns the channel to wait on.
-func (r *Replica) tryRead(o op.Read, awaited raftfsm.Awaited, reply op.Replier) (released <-chan struct{}) {
+func (r *Replica) tryRead(o op.Read, noTouch bool, awaited raftfsm.Awaited, reply op.Replier) (released <-chan struct{}) {
 	lent := r.values.Get().(*[]byte)
-	res, memory, released := r.group.FSM.ReadFinished(*lent, o, awaited, r.clockFor(o), r.hint)
+	res, memory, released := r.group.FSM.ReadFinished(*lent, o, awaited, r.clockFor(o), r.hintUnless(noTouch))
 	if released == nil {
 		reply.Reply(res)
 	}
@@ -53,7 +53,7 @@ func (r *Replica) tryRead(o op.Read, awaited raftfsm.Awaited, reply op.Replier) 
 }
 
 // awaitRead reads again whenever a transaction has released its keys.
-func (r *Replica) awaitRead(o op.Read, awaited raftfsm.Awaited, released <-chan struct{}, reply op.Replier) {
+func (r *Replica) awaitRead(o op.Read, noTouch bool, awaited raftfsm.Awaited, released <-chan struct{}, reply op.Replier) {
 	timeout := consensus.ReadTimeout
 	if awaited == raftfsm.AcknowledgedHere {
 		timeout = localTimeout
@@ -66,19 +66,19 @@ func (r *Replica) awaitRead(o op.Read, awaited raftfsm.Awaited, released <-chan 
 	for released != nil {
 		select {
 		case <-released:
-			released = r.tryRead(o, awaited, reply)
+			released = r.tryRead(o, noTouch, awaited, reply)
 		case <-ctx.Done():
-			r.stopWaiting(o, awaited, reply, op.Unavailable("a transaction that writes what is read is not finished yet"))
+			r.stopWaiting(o, noTouch, awaited, reply, op.Unavailable("a transaction that writes what is read is not finished yet"))
 			return
 		}
 	}
 }
 
 // stopWaiting fails a read, unless its level allows the old state.
-func (r *Replica) stopWaiting(o op.Read, awaited raftfsm.Awaited, reply op.Replier, why *op.Error) {
+func (r *Replica) stopWaiting(o op.Read, noTouch bool, awaited raftfsm.Awaited, reply op.Replier, why *op.Error) {
 	res := op.Fail(why)
 	if awaited == raftfsm.AcknowledgedHere {
-		res, _ = r.group.FSM.ReadInto(nil, o, r.clockFor(o), r.hint)
+		res, _ = r.group.FSM.ReadInto(nil, o, r.clockFor(o), r.hintUnless(noTouch))
 	}
 	reply.Reply(res)
 }

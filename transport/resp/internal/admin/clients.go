@@ -35,7 +35,7 @@ func ClientCommands() []Subcommand {
 		{"reply", 3, clientReply},
 		{"unblock", -3, forAdmins(clientUnblock)},
 		{"no-evict", 3, clientSwitch},
-		{"no-touch", 3, clientSwitch},
+		{"no-touch", 3, clientNoTouch},
 	}
 }
 
@@ -129,10 +129,14 @@ func (c *Client) describe() string {
 }
 
 func (c *Client) flags(l *session.Label) string {
+	flags := flagsOf(l)
 	if stream.UnixPath(c.Socket) != "" {
-		return strings.TrimPrefix(flagsOf(l), "N") + "U"
+		flags = strings.TrimPrefix(flags, "N") + "U"
 	}
-	return flagsOf(l)
+	if l.NoTouch {
+		flags = strings.TrimPrefix(flags, "N") + "T"
+	}
+	return flags
 }
 
 func flagsOf(l *session.Label) string {
@@ -337,7 +341,7 @@ func clientReply(c *Client, q command.Request, r *wire.Reply) error {
 	return nil
 }
 
-// clientSwitch accepts ON and OFF for options that have no effect here.
+// clientSwitch accepts ON and OFF, and sets nothing.
 func clientSwitch(_ *Client, q command.Request, r *wire.Reply) error {
 	switch strings.ToUpper(string(q.Args[1])) {
 	case "ON", "OFF":
@@ -345,4 +349,12 @@ func clientSwitch(_ *Client, q command.Request, r *wire.Reply) error {
 		return nil
 	}
 	return wire.ErrSyntax
+}
+
+func clientNoTouch(c *Client, q command.Request, r *wire.Reply) error {
+	err := clientSwitch(c, q, r)
+	if err == nil {
+		c.Session.SetNoTouch(strings.EqualFold(string(q.Args[1]), "on"))
+	}
+	return err
 }

@@ -99,6 +99,7 @@ func (r *run) takesUnit() bool {
 func (r *run) executeJob(short context.Context, j *Job, shared bool) {
 	t := r.tx
 	t.publisher = j.Publisher
+	t.noTouch = j.NoTouch
 	j.done = 0
 	for {
 		t.shared = shared || j.done > 0

@@ -119,7 +119,7 @@ func (s *source) ask(ctx context.Context, o op.Routed) op.Result {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	opts := caller.Options{User: access.System, Level: op.Fresh}
+	opts := caller.Options{User: access.System, Level: op.Fresh, NoTouch: true}
 	if s.job != nil {
 		if opts.Seen = s.job.Seen; s.job.Level == op.Linearizable {
 			opts.Level = op.Linearizable

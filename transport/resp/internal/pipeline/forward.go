@@ -119,7 +119,7 @@ func (p *Pipeline) needsOwnNode(u *unit) bool {
 // newForwardedJob returns nil if a script is unknown or does not compile.
 func (p *Pipeline) newForwardedJob(ctx context.Context, m *placement.Map, members []*unit) *forwardedJob {
 	s := p.session
-	job := &forwardedJob{Epoch: m.Epoch, User: s.User().Name(), Proto: s.Proto(), Level: s.Options.Level, Tracked: p.tracked != nil}
+	job := &forwardedJob{Epoch: m.Epoch, User: s.User().Name(), Proto: s.Proto(), Level: s.Options.Level, NoTouch: s.Options.NoTouch, Tracked: p.tracked != nil}
 	job.Publisher = p.publisher
 	for _, u := range members {
 		for q := range u.commands {

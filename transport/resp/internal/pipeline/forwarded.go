@@ -31,6 +31,7 @@ type forwardedJob struct {
 	User    string   `codec:"user,omitempty"`
 	Proto   int      `codec:"proto"`
 	Level   op.Level `codec:"level"`
+	NoTouch bool     `codec:"no_touch,omitempty"`
 	Tracked bool     `codec:"tracked,omitempty"` // the sender needs the written keys
 	// Backlogged says that earlier messages of the sender wait for a slow node. Those of the job would overtake them.
 	Backlogged bool                 `codec:"backlogged,omitempty"`

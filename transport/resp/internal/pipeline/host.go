@@ -88,7 +88,7 @@ type hostedJob struct {
 
 func (j *hostedJob) commit(ctx context.Context) (answer jobAnswer) {
 	seen := new(caller.Seen)
-	d := &exec.Job{Units: len(j.Units), Run: j.run, ReadOnly: j.Units[0].ReadOnly, User: j.client.User(), Seen: seen, Memory: j.memory, Level: j.Level}
+	d := &exec.Job{Units: len(j.Units), Run: j.run, ReadOnly: j.Units[0].ReadOnly, User: j.client.User(), Seen: seen, Memory: j.memory, Level: j.Level, NoTouch: j.NoTouch}
 	d.Publisher = j.Publisher
 	for _, forwarded := range j.Units {
 		u, known := j.front.unitOf(forwarded)

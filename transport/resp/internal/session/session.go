@@ -76,7 +76,8 @@ type Label struct {
 	Monitors         bool
 
 	TrackingFlags string // as in CLIENT LIST; "" if tracking is off
-	Redirect      int64  // the connection that gets the invalidations, or 0
+	NoTouch       bool
+	Redirect      int64 // the connection that gets the invalidations, or 0
 
 	InMulti                     bool
 	Queued, Watched, MultiBytes int
@@ -108,12 +109,19 @@ func (s *Session) Reset(defaults Defaults) {
 	s.SetReadMode(defaults.Level, defaults.Age)
 	s.OrderByKey = defaults.OrderByKey
 	s.ReadOnly = false
+	s.SetNoTouch(false)
 	s.Mute(false)
 	s.Relabel(func(l *Label) {
 		l.Name = ""
 		l.DB = 0
 		l.Proto = 2
 	})
+}
+
+// SetNoTouch says whether the client's reads leave the order of eviction alone.
+func (s *Session) SetNoTouch(on bool) {
+	s.Options.NoTouch = on
+	s.Relabel(func(l *Label) { l.NoTouch = on })
 }
 
 // Label returns a copy of the label.

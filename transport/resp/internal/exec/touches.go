@@ -1,0 +1,26 @@
+package exec
+
+// A transaction reads keys for many reasons. A read is a use, for the order of eviction, only if the running command says so.
+
+// toucher is the part of shard.Replicas that the released interface lacks.
+type toucher interface{ Touch(key []byte) }
+
+// Touch counts a use of a key. It does not wait for other nodes.
+func Touch(replicas Replicas, key []byte) {
+	if r, counts := replicas.(toucher); counts {
+		r.Touch(key)
+	}
+}
+
+// NoTouch returns Job.NoTouch of the running unit.
+func (t *Tx) NoTouch() bool { return t.noTouch }
+
+// SetTouching says whether the keys that are loaded from now on are used.
+func (t *Tx) SetTouching(on bool) { t.touching = on }
+
+func (t *Tx) touch(e *entry) {
+	if t.touching && e.present && !e.written && !e.touched {
+		e.touched = true
+		Touch(t.source.cfg.Replicas, e.key)
+	}
+}
