@@ -3,6 +3,7 @@ package shard
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
@@ -52,7 +53,7 @@ func (n *Node) TellPromptly(ctx context.Context, node string, message []byte) ([
 	if n.meta.Load() == nil {
 		return nil, startingError(n.awaited())
 	}
-	return n.peers.CallPromptly(ctx, node, append([]byte{byte(peercall.Front)}, message...))
+	return n.peers.CallPromptly(ctx, node, append([]byte{byte(peercall.Front)}, message...), time.Now())
 }
 
 // OnTold sets who answers the messages of other nodes. It is called by several goroutines at once.

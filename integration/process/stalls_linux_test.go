@@ -123,11 +123,11 @@ func writeImpatiently(ctx context.Context, node *livecluster.Node, times int, co
 		return 0
 	}
 	defer socket.Close()
-	conn := redisconn.Conn{Socket: socket, In: bufio.NewReader(socket)}
+	replies := bufio.NewReader(socket)
 	for acknowledged < times {
-		timeout := time.AfterFunc(clientTimeout, func() { socket.Close() })
-		reply, _ := conn.Do(command...)
-		timeout.Stop()
+		_, _ = socket.Write(redisconn.AppendRequests(nil, [][]string{command})) // a failure shows in the reply
+		_ = socket.SetReadDeadline(time.Now().Add(clientTimeout))
+		reply, _ := replies.ReadString('\n')
 		if reply != "+OK\r\n" {
 			break
 		}

@@ -49,12 +49,15 @@ const (
 
 // Forward implements shard.Node.Forward.
 func (f *Forwarder) Forward(ctx context.Context, node string, req op.Request) op.Result {
+	begun := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout(req))
 	defer cancel()
 	f.Sent.Add(RequestsIn(req.Op))
 	call := f.Peers.Call
 	if !op.Has(req.Op, op.ReadOnly) && origin.Of(ctx) != nil {
-		call = f.Peers.CallPromptly
+		call = func(ctx context.Context, node string, request []byte) ([]byte, error) {
+			return f.Peers.CallPromptly(ctx, node, request, begun)
+		}
 	}
 	b, err := call(ctx, node, req.AppendTo([]byte{byte(peercall.Serve)}))
 	if err != nil {

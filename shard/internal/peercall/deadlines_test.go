@@ -29,14 +29,17 @@ func (n *echoNetwork) Call(_ context.Context, _ string, request []byte) ([]byte,
 }
 
 func TestLateCallsAreRefusedUnlessAllAreLate(t *testing.T) {
-	const late = time.Second
+	const busy, late = 100 * time.Millisecond, time.Second
 	for name, tc := range map[string]struct {
 		old     bool
+		queued  time.Duration
 		delays  []time.Duration
 		refused []int
 	}{
 		"stalls":             {delays: []time.Duration{0, late, 0, late, 0, late}, refused: []int{1, 3, 5}},
-		"a distant node":     {delays: []time.Duration{late, late, late, exemptTime, late}, refused: []int{0, 1, 4}},
+		"a distant node":     {delays: []time.Duration{late, late, late, late, late, slowTime, late}, refused: []int{0, 1, 2, 3, 6}},
+		"a busy node stalls": {delays: []time.Duration{busy, busy, busy, late, busy}, refused: []int{0, 1, 3}},
+		"the sender stalls":  {queued: late, delays: []time.Duration{0}, refused: []int{0}},
 		"an earlier release": {old: true, delays: []time.Duration{0, late}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -47,7 +50,7 @@ func TestLateCallsAreRefusedUnlessAllAreLate(t *testing.T) {
 			for i, delay := range tc.delays {
 				network.delay = delay
 				call := []byte{byte(Serve), 'x'}
-				answer, err := c.CallPromptly(t.Context(), "n2", slices.Grow(slices.Clone(call), trailerSize))
+				answer, err := c.CallPromptly(t.Context(), "n2", slices.Grow(slices.Clone(call), trailerSize), time.Now().Add(-tc.queued))
 				if err != nil {
 					refused = append(refused, i)
 				} else if !slices.Equal(answer, call) {
