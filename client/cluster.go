@@ -2,10 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -188,6 +190,12 @@ func (c *Client) Refill(ctx context.Context, o op.Refill) error {
 	return nil
 }
 
+// A group that a restore has filled gets so long to borrow memory. That covers a periodic survey of the meta leader.
+const (
+	loanTries = 60
+	loanPause = 200 * time.Millisecond
+)
+
 // refillPartBytes is how much of a long record one entry has.
 const refillPartBytes = 2 << 20
 
@@ -214,6 +222,10 @@ func (c *Client) refill(ctx context.Context, o op.Refill) error {
 		return err
 	}
 	res, err := c.do(ctx, o, Local)
+	for try := 0; try < loanTries && errors.Is(err, ErrOutOfMemory) && c.caller.Map().Lends(); try++ {
+		tasks.Pause(ctx, loanPause)
+		res, err = c.do(ctx, o, Local)
+	}
 	if err == nil && res.Unmet {
 		err = op.Invalid("restore", "was aborted because it stalled, or a later one started")
 	}

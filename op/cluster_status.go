@@ -133,6 +133,12 @@ type ReplicaStatus struct {
 	Evicted uint64 `codec:"evicted"` // records that this replica has evicted since its node's start
 	Expired uint64 `codec:"expired"` // records that it has removed past their deadline
 
+	// Loan is the part of Limit that the group has borrowed. It is negative while others cannot return what they have borrowed.
+	Loan int64 `codec:"loan,omitempty"`
+	// Kept is Protected without what is about to go: prepared transactions, and the pages of removed collections.
+	Kept int64 `codec:"kept,omitempty"`
+	// Staged is the logical bytes that a restore has brought so far.
+	Staged int64 `codec:"staged,omitempty"`
 	// LargestSlot is the part of Bytes in the slot that has most.
 	LargestSlot int64 `codec:"largest_slot,omitempty"`
 	// Shedding says that the sizes, or the replica's snapshot, include records which a split gives to another group.

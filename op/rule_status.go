@@ -76,6 +76,9 @@ type RuleReport struct {
 	Epoch uint64 `codec:"epoch,omitempty"`
 	// Applying says that existing keys are still being assigned to changed rules. The counts are too low meanwhile.
 	Applying bool `codec:"applying,omitempty"`
+	// Loans has the borrowed part of each quota that has one, by prefix. Kept has the bytes of these prefixes that are never evicted.
+	Loans map[string]int64 `codec:"loans,omitempty"`
+	Kept  map[string]int64 `codec:"kept,omitempty"`
 }
 
 // All returns the rules. r may be nil.

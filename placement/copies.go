@@ -48,6 +48,7 @@ func (m Map) withCopies(value string) (Map, error) {
 	case copies != m.WantedCopies():
 		m.SplitsOnDemand = m.SplitsOnDemand || copies < m.WantedCopies()
 		m.Copies = copies
+		m.Ceiling = 0
 		m.Epoch++
 	}
 	return m, nil

@@ -23,10 +23,26 @@ type Usage struct {
 	Bytes       int64
 	LargestSlot int64
 	Prefixes    map[string]int64 // by rule
+	// Kept is the part of Bytes that is never evicted. KeptPrefixes is the same for the Prefixes that have a loan.
+	Kept         int64
+	KeptPrefixes map[string]int64
+	// Staged is what a restore has brought so far. It will replace Bytes.
+	Staged int64
 }
 
 // NextDivision returns the division that is due, if there is one.
 func (m Map) NextDivision(r Report) (Division, bool) {
+	division, sharesChange := m.nextShares(r)
+	division.Epoch = m.Epoch
+	if sharesChange {
+		m = m.WithDivision(division).WithLimits()
+	}
+	division.Loans = m.nextLoans(r, sharesChange)
+	return division, sharesChange || len(division.Loans) > 0
+}
+
+// nextShares returns the new shares that the parts of a split group need, if any.
+func (m Map) nextShares(r Report) (Division, bool) {
 	for _, g := range m.Groups {
 		halves := []uint64{g.Parent, g.ID}
 		if g.Undivided && r.measured(halves) && r.Usage[g.Parent].Applied >= g.Since {

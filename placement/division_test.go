@@ -43,10 +43,9 @@ func (c *skewedCluster) step(next Map, err error) {
 	if err != nil || c.Check() != nil {
 		c.t.Fatal(err, c.Check())
 	}
-	limits := c.limits()
 	for group, bytes := range c.report().Logical {
-		if rounding := bytes / 10_000; bytes-rounding > limits[group] {
-			c.t.Fatalf("group %d of %d has %d bytes, and the limit %d", group, len(c.Groups), bytes, limits[group])
+		if rounding := bytes / 10_000; bytes-rounding > c.MaxBytesOf(group) {
+			c.t.Fatalf("group %d of %d has %d bytes, and the limit %d", group, len(c.Groups), bytes, c.MaxBytesOf(group))
 		}
 		for i, r := range c.Rules {
 			quota := r.MaxBytes * int64(c.NumSlots(group)) / Slots

@@ -24,6 +24,8 @@ type Report struct {
 	Logical map[uint64]int64
 	// Usage has the groups that hold only their own records, and have counted them.
 	Usage map[uint64]Usage
+	// Shedding has the groups that Usage lacks because of a split, or because their snapshot is larger than their limit.
+	Shedding map[uint64]Usage
 	// Dormant are the groups with a replica that has not loaded its records since their split.
 	Dormant map[uint64]bool
 	// Standalone says that Redis clients use the cluster as one server. Their pipelines and scripts are fastest with one group.

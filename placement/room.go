@@ -43,7 +43,7 @@ func newSpace(m Map, r Report) *space {
 		}
 	}
 	s.highest = s.layout.limit()
-	s.needed = min(s.needed, s.highest)
+	s.needed = min(s.needed, m.underCeiling(s.highest, s.largest))
 	return s
 }
 
@@ -232,7 +232,7 @@ func (p *planner) atRest() bool {
 	}
 	limit := max(p.space.limit(), p.Settings.MaxBytes)
 	return !slices.ContainsFunc(p.hosted, func(g hostedGroup) bool {
-		own := max(scale(limit, p.space.shares[g.ID], p.space.largest), MinCapacity)
+		own := max(scale(limit, p.space.shares[g.ID], p.space.largest), MinCapacity) + max(p.memoryLoan(g.ID), 0)
 		return g.changes || p.Copied(g.Group) < p.wanted || p.Logical[g.ID] > own+own/2
 	})
 }

@@ -18,6 +18,8 @@ import (
 //  2. Each half drops the other's records, and reports its size.
 //  3. The meta leader proposes a [Division], and another one whenever a part runs short. See division.go.
 //
+// Beyond its shares, any group can borrow what others leave free. See loans.go.
+//
 // This file has what the map stores, and what all replicas compute from it. See docs/decisions/0096-memory-of-nodes.md.
 
 const (
@@ -34,10 +36,11 @@ type Shares struct {
 	Quotas map[string]int64 `codec:"quotas,omitempty"` // by prefix
 }
 
-// Division gives some groups new shares.
+// Division gives some groups new shares, or new loans.
 type Division struct {
 	Epoch  uint64        `codec:"epoch"` // of the map that it was planned for
 	Groups []GroupShares `codec:"groups"`
+	Loans  []GroupShares `codec:"loans,omitempty"`
 }
 
 // GroupShares are the new shares of a group.
@@ -58,23 +61,38 @@ func (m Map) WithDivision(d Division) Map {
 			m.Groups[i].Undivided = false
 		}
 	}
+	for _, g := range d.Loans {
+		if i, found := m.findGroup(g.Group); found {
+			m.Groups[i].Loans = g.Shares.orNil()
+		}
+	}
 	m.Epoch++
 	return m
 }
 
-// SharesRoom reports whether the map has groups that may need a [Division].
+// SharesRoom reports whether the map has split groups, whose shares a [Division] may change.
 func (m Map) SharesRoom() bool {
 	return compat.At(m.FeatureLevel).Routine && m.Divided != 0 && (m.sized() || slices.ContainsFunc(m.Rules, rule.Rule.DividesQuota))
 }
 
 // shares returns a copy of the group's stored shares.
-func (g Group) shares() Shares {
+func (g Group) shares() Shares { return g.Shares.clone() }
+
+// clone returns a copy whose Quotas are not nil. s may be nil.
+func (s *Shares) clone() Shares {
 	shares := Shares{Quotas: map[string]int64{}}
-	if g.Shares != nil {
-		shares.Memory = g.Shares.Memory
-		maps.Copy(shares.Quotas, g.Shares.Quotas)
+	if s != nil {
+		shares.Memory = s.Memory
+		maps.Copy(shares.Quotas, s.Quotas)
 	}
 	return shares
+}
+
+func (s Shares) orNil() *Shares {
+	if s.Memory == 0 && len(s.Quotas) == 0 {
+		return nil
+	}
+	return &s
 }
 
 // part returns the shares for some of a group's slots. s may be nil.
@@ -82,9 +100,9 @@ func (s *Shares) part(slots, of int64) *Shares {
 	if s == nil {
 		return nil
 	}
-	part := &Shares{Memory: scaleUp(s.Memory, slots, of), Quotas: map[string]int64{}}
+	part := &Shares{Memory: scaleSigned(s.Memory, slots, of), Quotas: map[string]int64{}}
 	for prefix, share := range s.Quotas {
-		part.Quotas[prefix] = scaleUp(share, slots, of)
+		part.Quotas[prefix] = scaleSigned(share, slots, of)
 	}
 	return part
 }
@@ -138,11 +156,12 @@ func (m Map) quotaShare(group uint64, prefix string, even map[uint64]int64) int6
 	return cmp.Or(g.Shares.Quotas[prefix], even[group])
 }
 
-// QuotasOf returns a group's part of each rule's quota, in bytes. It returns nil if they all follow from its slots.
+// QuotasOf returns a group's part of each rule's quota with its loan, in bytes. It returns nil if they all follow from its slots.
 func (m Map) QuotasOf(group uint64) (quotas []int64) {
 	g, _ := m.Group(group)
 	other := m.otherHalf(group)
-	if other == noGroup && len(g.shares().Quotas) == 0 {
+	loans := m.loansOf(group).Quotas
+	if other == noGroup && len(g.shares().Quotas) == 0 && len(loans) == 0 {
 		return nil
 	}
 	even := m.evenShares()
@@ -150,39 +169,50 @@ func (m Map) QuotasOf(group uint64) (quotas []int64) {
 		quota := r.MaxBytes
 		if r.DividesQuota() {
 			share := m.quotaShare(group, r.Prefix, even) + m.quotaShare(other, r.Prefix, even)
-			quota = scaleUp(r.MaxBytes, max(share, even[group]/leastQuotaPart), wholeShare)
+			share = max(share, even[group]/leastQuotaPart) + loans[r.Prefix] + m.loansOf(other).Quotas[r.Prefix]
+			quota = scaleUp(r.MaxBytes, max(share, 1), wholeShare)
 		}
 		quotas = append(quotas, quota)
 	}
 	return quotas
 }
 
-// withoutStaleShares drops the shares of quotas that are gone.
+// withoutStaleShares drops the shares and loans of quotas that are gone.
 func (m Map) withoutStaleShares() Map {
-	m.Groups = slices.Clone(m.Groups)
-	for i, g := range m.Groups {
-		if g.Shares == nil {
-			continue
-		}
-		shares := g.shares()
+	current := func(stored *Shares) Shares {
+		shares := stored.clone()
 		maps.DeleteFunc(shares.Quotas, func(prefix string, _ int64) bool {
 			r, _ := m.Rule(prefix)
 			return r.MaxBytes == 0
 		})
-		m.Groups[i].Shares = &shares
+		return shares
+	}
+	m.Groups = slices.Clone(m.Groups)
+	for i, g := range m.Groups {
+		if g.Shares != nil {
+			m.Groups[i].Shares = new(current(g.Shares))
+		}
+		m.Groups[i].Loans = current(g.Loans).orNil()
 	}
 	return m
 }
 
 func (g Group) checkShares() error {
-	if g.Shares == nil {
-		return nil
-	}
-	all := append(slices.Collect(maps.Values(g.Shares.Quotas)), g.Shares.Memory)
-	if slices.Min(all) < 0 || slices.Max(all) > wholeShare {
+	if !g.Shares.within(0, wholeShare) {
 		return refuse("shares", "those of group %d must lie between 0 and %d", g.ID, wholeShare)
 	}
+	if !g.Loans.within(-wholeShare, wholeShare) {
+		return refuse("loans", "those of group %d must lie between %d and %d", g.ID, -wholeShare, wholeShare)
+	}
 	return nil
+}
+
+func (s *Shares) within(least, most int64) bool {
+	if s == nil {
+		return true
+	}
+	all := append(slices.Collect(maps.Values(s.Quotas)), s.Memory)
+	return least <= slices.Min(all) && slices.Max(all) <= most
 }
 
 // scale returns n*part/whole, or the highest int64 if that is lower. No argument is negative.
@@ -202,4 +232,12 @@ func scaleUp(n, part, whole int64) int64 {
 		return down
 	}
 	return down + 1
+}
+
+// scaleSigned is scaleUp for an n that may be negative.
+func scaleSigned(n, part, whole int64) int64 {
+	if n < 0 {
+		return -scale(-n, part, whole)
+	}
+	return scaleUp(n, part, whole)
 }

@@ -142,6 +142,9 @@ func (m Map) publish(parent uint64, c Child, at uint64) Map {
 	whole := m.Groups[parentAt].Shares
 	m.Groups[parentAt].Shares = whole.part(kept, kept+given)
 	m.Groups[childAt].Shares = whole.part(given, kept+given)
+	loans := m.Groups[parentAt].Loans
+	m.Groups[parentAt].Loans = loans.part(kept, kept+given)
+	m.Groups[childAt].Loans = loans.part(given, kept+given)
 	m.Groups[childAt].Undivided = at != 0 && m.SharesRoom()
 	return m
 }

@@ -30,6 +30,8 @@ type Stats struct {
 	EvictedPersistent uint64 // see op.ReplicaStatus
 	Migrating         bool   // the same
 	LargestSlot       int64  // see op.ReplicaStatus
+	Kept              int64  // the same
+	Staged            int64  // the same
 	Shedding          bool   // see [FSM.Shedding]
 	Applying          bool   // see op.RuleReport
 
@@ -84,15 +86,31 @@ func (f *FSM) Stats() Stats {
 
 		EvictedPersistent: s.records.counts.evictedPersistent,
 		LargestSlot:       slices.Max(s.records.slotBytes[:]),
+		Kept:              s.keptBytes(),
 		Shedding:          s.records.shedding(),
 		Migrating:         s.records.migrating(),
 		Applying:          s.records.classifying(),
 	}
 	stats.setKeys(s.records.keyStats(s.records.shedSlots(false)))
+	if c := s.restore.coming; c.logged() {
+		stats.Staged = c.log.bytes
+	}
 	if stats.Shedding {
 		stats.staying = s.records.keyStats(s.records.shedSlots(true))
 	}
 	return stats
+}
+
+// keptBytes counts only the keys of clients while the pages of a removed collection remain, since nothing counts those apart.
+func (s *state) keptBytes() (kept int64) {
+	next, _ := s.records.cache.NextDeadline()
+	if next.Deadline != op.GhostDeadline {
+		return s.evictor.unevictable() - s.txns.PreparedBytes()
+	}
+	for i := range s.records.partitions.Partitions() {
+		kept += s.records.partitions.At(i).Unevictable
+	}
+	return kept
 }
 
 func (rs *records) migrating() bool {

@@ -59,6 +59,9 @@ func (t *ruleTotals) update(status func() op.NodeStatus) map[string]ruleTotal {
 				sum.Hits, sum.Misses, sum.Evicted = old.Hits, old.Misses, old.Evicted
 			}
 			sum.add(s, t.last[at], r.Role == "leader")
+			if r.Role == "leader" && !s.Default {
+				sum.quota -= r.Rules.Loans[s.Prefix]
+			}
 			totals[at.label], last[at] = sum, s.Usage
 		}
 	}

@@ -73,6 +73,8 @@ type Facts struct {
 	ReplacedValues    bool `since:"60"` // the meta group remembers the former values of settings and users
 	OwnEviction       bool `since:"60"` // the operation EvictOwn
 	NoTouch           bool `since:"60"` // a request can say that its read is no use
+	Loans             bool `since:"60"` // all groups lend each other memory and quotas
+	Ceiling           bool `since:"60"` // a full cache can evict for more replicas
 }
 
 // At returns the facts of a level. All callers share the result, and must not change it.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
@@ -105,24 +106,73 @@ func UsageOf(placed placement.Map, nodes []op.NodeStatus) (Usage, error) {
 	return used, nil
 }
 
-// Shortages returns the limits that the demand would exceed, beside what the cluster has.
-func (d *Demand) Shortages(used Usage) (found []*Shortage) {
+// Shortages returns the limits that the demand would exceed, beside what the cluster has. It counts on no further loan.
+func (d *Demand) Shortages(used Usage) []*Shortage {
+	if used == nil {
+		return d.on(d.placed.WithoutLoans()).shortages(nil)
+	}
+	found := d.shortages(used)
+	if len(found) == 0 && d.placed.HasLoans() { // the demand may fill a lender
+		return d.on(d.placed.WithLoansFor(d.usageAfter(used))).recalls(used)
+	}
+	return found
+}
+
+// CheckWithLoans is Check for an empty cluster, and a writer that waits until a full group has borrowed memory.
+func (d *Demand) CheckWithLoans() error {
+	if len(d.on(d.placed.WithLoansFor(d.usageAfter(nil))).shortages(nil)) == 0 {
+		return nil
+	}
+	return d.Check(nil, false)
+}
+
+// on returns the demand on the same cluster with other loans.
+func (d *Demand) on(placed placement.Map) *Demand {
+	return &Demand{placed: &placed, rules: d.rules, bytes: d.bytes}
+}
+
+// usageAfter returns what the groups would hold with the demand.
+func (d *Demand) usageAfter(used Usage) map[uint64]placement.Usage {
+	after := map[uint64]placement.Usage{}
+	for _, s := range d.limits(used) {
+		if s.Quota == nil {
+			after[s.Group] = placement.Usage{Bytes: max(s.Used+s.Need, 0), Prefixes: map[string]int64{}}
+		} else {
+			after[s.Group].Prefixes[s.Quota.Prefix] = max(s.Used+s.Need, 0)
+		}
+	}
+	return after
+}
+
+func (d *Demand) shortages(used Usage) []*Shortage {
+	return slices.DeleteFunc(d.limits(used), func(s *Shortage) bool { return s.Need <= 0 || s.Used+s.Need <= s.Limit })
+}
+
+// recalls returns the limits that borrowers would exceed, even if they get nothing.
+func (d *Demand) recalls(used Usage) []*Shortage {
+	return slices.DeleteFunc(d.limits(used), func(s *Shortage) bool {
+		replica := used[s.Group]
+		borrows := replica.Loan > 0 && s.Limit < replica.Limit
+		if s.Quota != nil {
+			borrows = replica.Rules != nil && replica.Rules.Loans[s.Quota.Prefix] > 0
+		}
+		return !borrows || s.Used+s.Need <= s.Limit
+	})
+}
+
+// limits returns the limit of each group, followed by those of its quotas.
+func (d *Demand) limits(used Usage) (all []*Shortage) {
 	for _, g := range d.placed.Groups {
 		replica := used[g.ID]
-		all := []*Shortage{d.ofWholeGroup(g.ID, replica)}
+		all = append(all, d.ofWholeGroup(g.ID, replica))
 		rules := op.NewGroupRules(d.placed.Rules, d.placed.NumSlots(g.ID)).WithQuotas(d.placed.QuotasOf(g.ID))
 		for i, limit := range rules.Quotas() {
 			if d.placed.Rules[i].MaxBytes > 0 {
 				all = append(all, d.ofQuota(share{g.ID, i}, replica, limit))
 			}
 		}
-		for _, s := range all {
-			if s.Need > 0 && s.Used+s.Need > s.Limit {
-				found = append(found, s)
-			}
-		}
 	}
-	return found
+	return all
 }
 
 // Check returns the first shortage, or nil. With mayEvict, it passes over those that evictions resolve.
@@ -175,6 +225,9 @@ func (s *Shortage) Problem() string {
 	what := ErrTooSmall.Error()
 	if s.Quota != nil {
 		what = fmt.Sprintf("the quota of %s is too small", database.Quote(s.Quota.Prefix))
+	}
+	if s.Need <= 0 {
+		return fmt.Sprintf("%s: group %d uses %s, and the other groups would leave it %s", what, s.Group, bytesize.Format(s.Used), bytesize.Format(s.Limit))
 	}
 	if s.Used == 0 {
 		return fmt.Sprintf("%s: group %d would get about %s, and has room for %s", what, s.Group, bytesize.Format(s.Need), bytesize.Format(s.Limit))

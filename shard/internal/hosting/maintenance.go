@@ -38,6 +38,7 @@ func (mt *Maintenance) Run() {
 	for tick := 1; tasks.Pause(mt.manager.Context, consensus.UntilNext(timing.Tick)); tick++ {
 		mt.manager.TimeSource.Check()
 		mt.manager.Majorities.Check()
+		mt.manager.CheckUsageSoon()
 		urgent := mt.urgent.Swap(false)
 		balance := urgent || tick%balanceTicks == 0
 		if balance {

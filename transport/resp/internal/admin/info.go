@@ -120,7 +120,7 @@ func infoMemory(c *Client) ([]string, error) {
 	var used, limit int64
 	for _, r := range here {
 		used += r.Bytes
-		limit += r.Limit
+		limit += r.Limit - r.Loan
 	}
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
@@ -129,7 +129,7 @@ func infoMemory(c *Client) ([]string, error) {
 	peak := c.Server.Stats.NoteMemory(used)
 	if own := c.quotaUse(); own.Quota > 0 {
 		used = own.Bytes
-		limit = min(limit, own.Quota)
+		limit = min(limit, own.Quota, c.tenantRule().MaxBytes)
 	}
 	var clients int64
 	for _, client := range c.Server.Clients() {

@@ -1,0 +1,115 @@
+package hosting
+
+import (
+	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+)
+
+// This file keeps loans in step with fast writers. It watches the groups that this node leads: at each tick, after many written bytes,
+// and after a change of the map. See docs/decisions/0096-memory-of-nodes.md.
+
+const (
+	// usagePause is the least time between two checks.
+	usagePause = 5 * time.Millisecond
+	// The meta leader hears of a change by one in usageStep bytes of a limit. Without loans, one in usageFloor bytes must be used.
+	usageStep  = 32
+	usageFloor = 8
+)
+
+// reportedUsage is what a group held when the meta leader last heard of it. Only WatchUsage uses it.
+type reportedUsage struct {
+	applied  uint64 // the index at the last check
+	bytes    int64
+	prefixes map[string]int64
+}
+
+// CheckUsageSoon wakes WatchUsage, if groups lend. It does not block.
+func (mg *Manager) CheckUsageSoon() {
+	if mg.Map().Lends() {
+		mg.usageDue.Send()
+	}
+}
+
+// WatchUsage runs until the node stops.
+func (mg *Manager) WatchUsage() {
+	unreported := false
+	var configured uint64 // an epoch
+	for tasks.Pause(mg.Context, usagePause) {
+		select {
+		case <-mg.Context.Done():
+			return
+		case <-mg.usageDue:
+		}
+		m := mg.Map()
+		for _, r := range mg.Table.All() {
+			if !r.Group.Raft.Leads() || r.Group.FSM.Lineage().Follows != 0 || !mg.TimeSource.Settled() {
+				continue
+			}
+			if m.Epoch != configured {
+				r.duties.Configure()
+			}
+			changed := r.noteUsage(m)
+			unreported = unreported || changed
+		}
+		configured = m.Epoch
+		if unreported {
+			unreported = !mg.Meta().RequestDivision(mg.Context)
+		}
+	}
+}
+
+// noteUsage reports whether the group's usage has changed enough to matter for loans.
+func (r *Replica) noteUsage(m *placement.Map) (changed bool) {
+	fsm := r.Group.FSM
+	now := reportedUsage{applied: fsm.Applied()}
+	if now.applied == r.reported.applied {
+		return false
+	}
+	r.reported.applied = now.applied
+	hasLoans := m.HasLoans()
+	differs := func(before, after, limit int64) bool {
+		most := max(before, after)
+		return most-min(before, after) > limit/usageStep && (hasLoans || most > limit/usageFloor)
+	}
+	stats := fsm.Stats()
+	now.bytes = stats.Bytes + stats.Staged
+	changed = m.Settings.Automatic && differs(r.reported.bytes, now.bytes, stats.Settings.MaxBytes)
+	now.prefixes = map[string]int64{}
+	for _, s := range fsm.Rules().Rules {
+		if s.DividesQuota() {
+			now.prefixes[s.Prefix] = s.Bytes
+			changed = changed || differs(r.reported.prefixes[s.Prefix], s.Bytes, s.MaxBytes)
+		}
+	}
+	if changed {
+		r.reported = now
+	}
+	return changed
+}
+
+// describeLoans adds the group's loans to a status, and what the meta leader must know to take them back.
+func (r *Replica) describeLoans(s *op.ReplicaStatus) {
+	m := r.Group.Map()
+	g, _ := m.Group(r.Group.ID)
+	if g.Loans == nil {
+		return
+	}
+	own := m.WithoutLoans()
+	s.Loan = s.Limit - own.MaxBytesOf(g.ID)
+	if len(g.Loans.Quotas) == 0 || len(s.Rules.Rules) == 0 {
+		return
+	}
+	shares := op.NewGroupRules(m.Rules, m.NumSlots(g.ID)).WithQuotas(own.QuotasOf(g.ID)).Quotas()
+	s.Rules.Loans = map[string]int64{}
+	s.Rules.Kept = map[string]int64{}
+	for i, quota := range m.Rules {
+		if g.Loans.Quotas[quota.Prefix] != 0 {
+			use := r.Group.FSM.RuleUse([]byte(quota.Prefix))
+			s.Rules.Loans[quota.Prefix] = use.Quota - shares[i]
+			s.Rules.Kept[quota.Prefix] = use.Bytes - use.Evictable
+		}
+	}
+}
