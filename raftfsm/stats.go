@@ -104,7 +104,7 @@ func (f *FSM) Stats() Stats {
 // keptBytes counts only the keys of clients while the pages of a removed collection remain, since nothing counts those apart.
 func (s *state) keptBytes() (kept int64) {
 	next, _ := s.records.cache.NextDeadline()
-	if next.Deadline != op.GhostDeadline {
+	if next.Kind != uint8(op.GhostKind) || next.Deadline != op.GhostDeadline {
 		return s.evictor.unevictable() - s.txns.PreparedBytes()
 	}
 	for i := range s.records.partitions.Partitions() {
