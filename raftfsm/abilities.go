@@ -46,6 +46,7 @@ func (s *state) Switches() compat.Switches {
 		SafeEviction: s.settings.SafeEviction,
 		LongRecords:  s.settings.LongRecords,
 		Tenants:      s.settings.Tenants,
+		LenientLocks: s.settings.LenientLocks,
 	}
 }
 

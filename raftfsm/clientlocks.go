@@ -35,7 +35,8 @@ func (ev *evictor) demoteExcessLock(old *lru.Ref, r *op.Record) {
 	if grow <= 0 {
 		return
 	}
-	fits := ev.reclaimForLock(old.Key, grow, r.Deadline)
+	granted := old.Sticky && !old.Protected // a prepared EXPIRE stores the whole record
+	fits := ev.reclaimForLock(old.Key, op.Ration{Locks: grow, Granted: granted}, r.Deadline)
 	r.Lock = fits
 	r.Protected = fits
 	r.Sticky = true
@@ -45,7 +46,7 @@ func (ev *evictor) demoteExcessLock(old *lru.Ref, r *op.Record) {
 func (ev *evictor) admitLock(r *lru.Ref, deadline int64) (fits bool) {
 	cost := lru.Cost(len(r.Key), len(r.Value))
 	if ev.records.acceptsAnyLock(r.Key) {
-		fits = ev.reclaimForLock(r.Key, cost, deadline)
+		fits = ev.reclaimForLock(r.Key, op.Ration{Locks: cost, Granted: true}, deadline)
 	} else {
 		fits = ev.admit(cost, op.Ration{Locks: cost, Granted: ev.behavior().ReservesForGrantedLocks()}) == nil
 	}
@@ -54,6 +55,22 @@ func (ev *evictor) admitLock(r *lru.Ref, deadline int64) (fits bool) {
 }
 
 // reclaimForLock removes expired records until an accepted lock can be protected. It reports whether it can.
-func (ev *evictor) reclaimForLock(key []byte, grow, deadline int64) bool {
+func (ev *evictor) reclaimForLock(key []byte, grow op.Ration, deadline int64) bool {
 	return ev.removeEndedUntil(func() bool { return ev.records.locks().Protects(key, grow, deadline-ev.time) })
+}
+
+// setIfAbsent reports whether operations see a record as sticky. An EXPIRE can make it a lock.
+func setIfAbsent(it *lru.Item) bool { return it.Sticky || it.Kind == uint8(op.ClientLockKind) }
+
+// unstick gives a sticky string the usual order of eviction, if its policy wants that. Its kind then tells that it was set with NX.
+func (rs *records) unstick(key, value []byte, next *lru.Item) {
+	if !next.Sticky || next.Protected || op.KindOf(key) != op.ValueKind {
+		return
+	}
+	r := record(*next)
+	r.Value = value
+	next.Sticky = rs.behavior().StaysSticky(rs.partitions.PolicyOf(key), r.Length(), r.Deadline)
+	if !next.Sticky && !r.Tree {
+		next.Kind = uint8(op.ClientLockKind)
+	}
 }

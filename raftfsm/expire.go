@@ -65,7 +65,7 @@ func ownsPages(it *lru.Item) bool { return it.Kind == uint8(op.TreeKind) || isDr
 // have prepared a change that needs its pages.
 func (rs *records) prolong(key []byte) {
 	if r := rs.ref(rs.slotHash.SlotOf(key), key); ownsPages(&r.Item) && past(r.Deadline, rs.time) {
-		rs.change(amended, &r, lru.Item{Deadline: rs.time + lockedLonger, Kind: r.Kind, Protected: r.Protected})
+		rs.change(amended, &r, lru.Item{Deadline: rs.time + lockedLonger, Kind: r.Kind, Protected: r.Protected, Sticky: r.Sticky})
 	}
 }
 

@@ -12,11 +12,11 @@ func clientLock(key string, ttl int64) op.Set {
 	return op.Set{Key: []byte(key), Value: []byte("a token"), TTL: ttl, Lock: true, Cond: op.Cond{Kind: op.CondAbsent}}
 }
 
-// TestNoFloodTakesALockFromARedisClient: neither values, nor sticky or protected ones, nor other locks. These are refused instead.
+// TestNoFloodTakesALockFromARedisClient: neither values, nor sticky or protected ones, nor other locks. Below level 60, these are refused.
 func TestNoFloodTakesALockFromARedisClient(t *testing.T) {
 	t.Parallel()
 	const limit = 20_000
-	f, value := limited(limit), make([]byte, 100)
+	f, value := limitedAt(op.Tenants, limit), make([]byte, 100)
 	flood := func(kind string, o op.Set) (refused *op.Error) {
 		for i := 0; i < 1000 && refused == nil; i++ {
 			o.Key = fmt.Append(nil, kind, i)

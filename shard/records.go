@@ -125,7 +125,8 @@ func (n *Node) checkQuota(ctx context.Context, m *placement.Map, share quotaShar
 	if growth <= max(c.Overdrawn(quota)-kept, 0) {
 		return nil
 	}
-	return &op.Error{Kind: op.KindOutOfMemory, Message: rulematch.OverQuota(r.Prefix, r.Policy(m.Settings.Policy()), growth, kept, quota)}
+	policy := r.Policy(m.Settings.Policy())
+	return &op.Error{Kind: op.KindOutOfMemory, Message: rulematch.OverQuota(r.Prefix, policy, growth, kept, quota) + rulematch.QuotaPolicy(policy)}
 }
 
 // currentState returns nil unless the node has a replica of the group in memory, and that catches up.

@@ -81,7 +81,7 @@ var lockFaults = []fault{
 	},
 	{
 		name: "endlesslocks", what: "Locks of Redis clients take all memory.",
-		edits: []edit{{`l.refusable()+grow.Locks <= l.limit(grow.Granted)`, `true`}},
+		edits: []edit{{`l.unyielding()+grow.Locks <= l.limit(grow.Granted)`, `true`}},
 		nets:  []net{{"TestNoFloodTakesALockFromARedisClient"}},
 	},
 }

@@ -70,6 +70,7 @@ type Facts struct {
 	Tenants           bool `since:"59"` // the switch Tenants, the operation Evict, and up to 1,024 databases with a rule for each
 	Machines          bool `since:"59"` // the map has the machine of each node, and data nodes claim their turn to stop
 	NamedSeries       bool `since:"59"` // a series can begin with the names of its keyspace events
+	LenientLocks      bool `since:"60"` // the switch LenientLocks
 	ReplacedValues    bool `since:"60"` // the meta group remembers the former values of settings and users
 	OwnEviction       bool `since:"60"` // the operation EvictOwn
 	NoTouch           bool `since:"60"` // a request can say that its read is no use

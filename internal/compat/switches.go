@@ -11,6 +11,7 @@ type Switches struct {
 	SafeEviction bool
 	LongRecords  bool
 	Tenants      bool
+	LenientLocks bool
 }
 
 // Switches returns the switches that groups turn on at this level.
@@ -24,5 +25,6 @@ func (f *Facts) Switches() Switches {
 		SafeEviction: f.SafeEviction,
 		LongRecords:  f.Transfers,
 		Tenants:      f.Tenants,
+		LenientLocks: f.LenientLocks,
 	}
 }

@@ -132,3 +132,20 @@ func OverQuota(prefix string, policy rule.Policy, growth, kept, share int64) str
 		"%s is at its quota: %d more bytes do not fit beside the %d that %s keeps, and this group's share is %d; delete keys, or raise it with ringraft rule set",
 		name, growth, kept, policy, share)
 }
+
+// NeverEvicts says which keys a policy keeps. Sessions store the errors that have this text, so it must not change.
+func NeverEvicts(policy rule.Policy) string {
+	kept := "any key"
+	switch policy.WithLFU(false) {
+	case rule.StringsLRU:
+		kept = "hashes, lists, sets, sorted sets, streams, locks or protected keys"
+	case rule.AllKeysLRU:
+		kept = "locks or protected keys"
+	case rule.VolatileLRU, rule.VolatileTTL:
+		kept = "keys without a TTL, locks or protected keys"
+	}
+	return fmt.Sprintf("%s never evicts %s", policy, kept)
+}
+
+// QuotaPolicy is the end of the text of [OverQuota]. A group adds it only with the switch LenientLocks.
+func QuotaPolicy(policy rule.Policy) string { return "; its policy " + NeverEvicts(policy) }

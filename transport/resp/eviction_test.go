@@ -31,7 +31,7 @@ func (c *testClient) flood(t *testing.T, times int, commands string) {
 	}
 }
 
-// TestACounterIsNoLock under a policy that refuses locks beyond a quarter of the group.
+// TestACounterIsNoLock, so counters leave the share of locks free.
 func TestACounterIsNoLock(t *testing.T) {
 	t.Parallel()
 	c := smallCache(t, "volatile-allstrings-lru")
@@ -51,7 +51,11 @@ func TestACounterIsNoLock(t *testing.T) {
 		"EVAL redis.call('get',KEYS[1])redis.call('incr',KEYS[1])redis.call('expire',KEYS[1],600) 1 #",
 	} {
 		c.flood(t, 70, commands)
-		c.flood(t, 1, "SET #lock token NX PX 30000; FLUSHALL")
+		lock := "{a}" + strings.Repeat("k", 4090) // a full share would leave it unprotected
+		c.want("SET "+lock+" token NX EX 600", "+OK")
+		c.flood(t, 6, "SET #value "+strings.Repeat("x", 200_000)+" NX EX 600")
+		c.want("EXISTS "+lock, ":1")
+		c.want("FLUSHALL", "+OK")
 	}
 }
 

@@ -37,3 +37,10 @@ func (b Behavior) UndoIgnoresTables() bool { return b.settings.LongRecords }
 
 // UnpinsFlushed holds from level 59 on. Before, a locked collection counted as used even if it was flushed, which brought it back.
 func (b Behavior) UnpinsFlushed() bool { return b.settings.Tenants }
+
+// lenientWithLocks holds from level 60 on. Before, the default and volatile policies refused a lock beyond the share, and the allkeys
+// policies kept every value that was set with NX in the sticky list.
+func (b Behavior) lenientWithLocks() bool { return b.settings.LenientLocks }
+
+// explainsRefusals holds from level 60 on. Before, most errors named neither the policy nor a remedy.
+func (b Behavior) explainsRefusals() bool { return b.settings.LenientLocks }

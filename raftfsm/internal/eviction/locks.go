@@ -6,8 +6,7 @@ import (
 	"github.com/ringraft/ringraft/rule"
 )
 
-// Locks of Redis clients are protected within a share of the group. Under most policies a further lock is refused. The allkeys policies
-// and noeviction accept it as a sticky record.
+// Locks of Redis clients are protected within a share of the group. A further lock is stored without protection.
 const (
 	locksShare = 4
 	// briefLocksShare is larger, so that values cached with NX leave memory for the usual locks.
@@ -22,7 +21,8 @@ func IsLock(it *lru.Item) bool { return it.Kind == uint8(op.ClientLockKind) && i
 
 func evictsAllKeys(policy rule.Policy) bool { return policy.WithLFU(false) == rule.AllKeysLRU }
 
-func acceptsAnyLock(policy rule.Policy) bool {
+// yieldsShare reports whether the locks under a policy leave the share of the other policies untouched.
+func yieldsShare(policy rule.Policy) bool {
 	return evictsAllKeys(policy) || policy == rule.NoEviction
 }
 
@@ -33,7 +33,13 @@ func (b Behavior) EvictsAllKeys(policy rule.Policy) bool {
 
 // AcceptsAnyLock reports whether a lock is stored even if the share of locks is full.
 func (b Behavior) AcceptsAnyLock(policy rule.Policy) bool {
-	return b.admitsByPolicy() && acceptsAnyLock(policy)
+	return b.lenientWithLocks() || b.admitsByPolicy() && yieldsShare(policy)
+}
+
+// StaysSticky reports whether an unprotected string that was set with NX is evicted after other keys. Under an allkeys policy, that holds
+// only for a short one without a deadline: its EXPIRE may be on the way.
+func (b Behavior) StaysSticky(policy rule.Policy, length int, deadline int64) bool {
+	return !b.lenientWithLocks() || !evictsAllKeys(policy) || length <= op.MaxLockToken && deadline == 0
 }
 
 // Locks answers whether the shares can take another lock.
@@ -43,25 +49,28 @@ type Locks struct {
 	Bytes      int64 // of all protected locks
 }
 
-// Protects reports whether an accepted lock fits into the share of the group and of its quota. ttl is in ms.
-func (l Locks) Protects(key []byte, grow, ttl int64) bool {
+// Protects reports whether an accepted lock fits into its share. ttl is in ms.
+func (l Locks) Protects(key []byte, grow op.Ration, ttl int64) bool {
 	share := int64(locksShare)
 	if ttl <= briefLockTTL {
 		share = briefLocksShare
 	}
 	p := l.Partitions.At(l.Partitions.Of(key))
-	withinQuota := p.Quota == 0 || p.Unevictable+grow <= p.Quota/share
-	return withinQuota && l.Bytes+grow <= l.settings.MaxBytes/share
+	if !yieldsShare(p.policy) {
+		return l.Admits(grow) || l.unyielding()+grow.Locks <= l.settings.MaxBytes/share
+	}
+	withinQuota := p.Quota == 0 || p.Unevictable+grow.Locks <= p.Quota/share
+	return withinQuota && l.Bytes+grow.Locks <= l.settings.MaxBytes/share
 }
 
-// Admits reports whether locks fit that would otherwise be refused.
-func (l Locks) Admits(grow op.Ration) bool { return l.refusable()+grow.Locks <= l.limit(grow.Granted) }
+// Admits reports whether locks fit into the share of the default and volatile policies. Below level 60, others are refused.
+func (l Locks) Admits(grow op.Ration) bool { return l.unyielding()+grow.Locks <= l.limit(grow.Granted) }
 
-func (l Locks) refusable() int64 {
+func (l Locks) unyielding() int64 {
 	if !l.admitsByPolicy() {
 		return l.Bytes
 	}
-	return l.Bytes - l.Partitions.acceptedLocks
+	return l.Bytes - l.Partitions.yieldingLocks
 }
 
 func (l Locks) limit(granted bool) int64 {

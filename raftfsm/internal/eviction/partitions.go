@@ -28,7 +28,7 @@ type Partitions struct {
 
 	evictable     int64 // bytes, without events
 	volatile      int64 // the sum of size.volatile
-	acceptedLocks int64 // bytes of the locks of Redis clients under policies that accept any lock
+	yieldingLocks int64 // bytes of the locks of Redis clients under the policies of yieldsShare
 	pages         map[collectionID]pageSum
 	generation    uint32 // from 1; it rises when all records become unclassified
 	revision      uint64 // it rises with each change of the settings
@@ -110,7 +110,7 @@ func (p *Partitions) Reclassify(cache *lru.Cache) {
 	p.generation++
 	p.evictable = 0
 	p.volatile = 0
-	p.acceptedLocks = 0
+	p.yieldingLocks = 0
 	for i := range p.list {
 		p.list[i].size = size{}
 	}
@@ -257,8 +257,8 @@ func (p *Partitions) Add(slot uint16, key []byte, it *lru.Item, unclassified lru
 			p.list[partition].keys += sign
 		}
 		p.grow(partition, it.Stamp, evictable, it.Deadline != 0, grown)
-		if IsLock(it) && acceptsAnyLock(p.list[partition].policy) {
-			p.acceptedLocks += grown
+		if IsLock(it) && yieldsShare(p.list[partition].policy) {
+			p.yieldingLocks += grown
 		}
 		return partition, grown
 	case counts && evictable:

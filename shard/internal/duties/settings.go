@@ -16,7 +16,7 @@ func newSettings(g *group.Group) (want op.GroupSettings, differ bool) {
 		MaxBytes: m.MaxBytesOf(g.ID), Epoch: m.Epoch, Eviction: op.Eviction(m.Settings.Policy()),
 		Corrected: on.Corrected, LikeRedis: on.LikeRedis,
 		DensePages: on.DensePages, Routine: on.Routine, Compact: on.Compact,
-		SafeEviction: on.SafeEviction, LongRecords: on.LongRecords, Tenants: on.Tenants,
+		SafeEviction: on.SafeEviction, LongRecords: on.LongRecords, Tenants: on.Tenants, LenientLocks: on.LenientLocks,
 	}
 	have := g.FSM.Settings()
 	if want.Epoch <= have.Epoch {
