@@ -123,7 +123,7 @@ func (br *backupRestore) Suspend(o op.Suspend) op.Result {
 		next.Leaving[i], next.Gone[i] = ^next.Gone[i], ^uint64(0)
 	}
 	br.records.setOwnership(next)
-	br.records.feed.waits.changedAll()
+	br.records.feed.Waits.ChangedAll()
 	return op.Result{}
 }
 

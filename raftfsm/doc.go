@@ -34,7 +34,8 @@
 //	command         the command being applied               command.go
 //	sessions.Table  answers for repeated writes             internal/sessions
 //	txns.Table      prepared and decided transactions       internal/txns
-//	records         cache, versions, digest, counts, feed   records.go, gate.go
+//	feed.Feed       the last changes, and waiting reads     internal/feed
+//	records         cache, versions, digest, counts         records.go, gate.go
 //	flushes         hides and removes flushed records       flush.go
 //	evictor         limit, quotas, expiry and eviction      admit.go, evict.go, expire.go, clientlocks.go
 //	backupRestore   the records that a backup brings        coming.go, refills.go

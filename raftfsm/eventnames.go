@@ -11,8 +11,7 @@ import (
 // If the names are an effect of a prepared part, a collection stays: it was alive at Prepare, and the part may change some of its pages.
 func (rs *records) applyEventNames(key, value []byte, prepared bool) {
 	if op.IsMessagesKey(key) {
-		rs.feed.messages.add(&op.Event{Why: op.WhySet, Key: key, Value: value})
-		rs.feed.messages.waits.changed([]byte(op.LoggedMessages), 0)
+		rs.feed.AddMessages(key, value)
 		return
 	}
 	names, err := op.DecodeEventNames(value)
@@ -22,8 +21,8 @@ func (rs *records) applyEventNames(key, value []byte, prepared bool) {
 			rs.live(names.Key)
 		}
 	}
-	rs.feed.add(&op.Event{Why: op.WhySet, Key: key, Value: value})
-	rs.feed.waits.changed(key, 0)
+	rs.feed.Add(&op.Event{Why: op.WhySet, Key: key, Value: value})
+	rs.feed.Waits.Changed(key, 0)
 }
 
 // nameFieldExpiry adds Redis's events for an expired record, if it is a hash that has ended with its last field. All replicas must number
@@ -35,6 +34,6 @@ func (rs *records) nameFieldExpiry(old *lru.Ref) {
 	}
 	const ofHashes, generic = "h", "g" // the classes
 	names := rs.slotHash.AttachNames(op.EventNames{Key: old.Key, Names: [][]byte{[]byte(ofHashes + "hexpired"), []byte(generic + "del")}}, 0)
-	rs.feed.add(&op.Event{Why: op.WhySet, Key: names.Key, Value: names.Value})
-	rs.feed.waits.changed(names.Key, 0)
+	rs.feed.Add(&op.Event{Why: op.WhySet, Key: names.Key, Value: names.Value})
+	rs.feed.Waits.Changed(names.Key, 0)
 }

@@ -49,7 +49,7 @@ func (fl *flushes) Flush(o op.Flush) (complete bool) {
 	if !fl.settings.Tenants && fl.records.partitions.HasQuota() {
 		fl.records.partitions.Reclassify(fl.records.cache) // sweeps remove before they classify, so flushed records count for no quota
 	}
-	fl.records.feed.waits.changedAll()
+	fl.records.feed.Waits.ChangedAll()
 	return complete
 }
 
@@ -84,7 +84,7 @@ func (fl *flushes) markFlushed(databases database.Set) {
 	fl.slot = 0
 	fl.rank = 0
 	fl.queue = nil
-	fl.records.flushed.Index = fl.records.feed.next.Index
+	fl.records.flushed.Index = fl.records.feed.Index()
 	for class := range flushClasses {
 		if includesClass(databases, class) {
 			fl.records.flushClass(class)

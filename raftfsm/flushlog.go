@@ -38,7 +38,7 @@ func (fl *flushes) logFlush(flush Flush) {
 	if fl.records.follows() { // the entry is in the log of the parent
 		return
 	}
-	flush.Index = fl.records.feed.next.Index
+	flush.Index = fl.records.feed.Index()
 	flush.Keys = fl.countKeys(database.Set{Low: flush.Databases, High: flush.HighDatabase})
 	log := &fl.records.feed.flushLog
 	if len(log.flushes) == maxFlushes {

@@ -93,7 +93,7 @@ func (f *FSM) inheritOne(o op.Inherit) error {
 	if err != nil {
 		return err
 	}
-	f.state.records.feed.begin(o.Index)
+	f.state.records.feed.Begin(o.Index)
 	f.state.apply(&entry, f.commands, f.turn)
 	if f.state.records.follows() {
 		next := f.state.records.owned

@@ -108,7 +108,7 @@ func (all *keyWatches) noteGap() {
 func (rs *records) notifyWatches(why cause, old *lru.Ref) {
 	created := why == stored && old.Stamp == 0
 	if (created || why == removed) && rs.feed.watches.count.Load() > 0 {
-		rs.feed.watches.noteWrite(rs.slotHash.WatchKey(old.Key), rs.feed.next.Index)
+		rs.feed.watches.noteWrite(rs.slotHash.WatchKey(old.Key), rs.feed.Index())
 	}
 }
 
@@ -116,5 +116,5 @@ func (rs *records) notifyWatches(why cause, old *lru.Ref) {
 func (s *state) applyTransient(marker []byte) {
 	s.Remove(marker)
 	s.records.nextVersion(s.slotHash.SlotOf(marker))
-	s.records.feed.watches.noteWrite(marker, s.records.feed.next.Index)
+	s.records.feed.watches.noteWrite(marker, s.records.feed.Index())
 }

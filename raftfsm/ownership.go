@@ -114,7 +114,7 @@ func (s *state) Split(o op.Split) bool {
 	if next.Open != 0 || o.Change <= next.Split || s.txns.NumLocked() > 0 {
 		return false
 	}
-	next.Split, next.Since, next.Cleared = o.Change, s.records.feed.next.Index, 0
+	next.Split, next.Since, next.Cleared = o.Change, s.records.feed.Index(), 0
 	if next.Follows == o.Change { // this is the child
 		next.Follows, next.From = 0, 0
 		for i := range slots {
@@ -128,7 +128,7 @@ func (s *state) Split(o op.Split) bool {
 		}
 	}
 	s.records.setOwnership(next)
-	s.records.feed.waits.changedAll()
+	s.records.feed.Waits.ChangedAll()
 	return true
 }
 
@@ -146,7 +146,7 @@ func (rs *records) EndSplit(o op.EndSplit) {
 	next.Open, next.Leaving = 0, slotSet{}
 	rs.setOwnership(next)
 	if !o.Gone {
-		rs.feed.reset() // it lacks what was evicted meanwhile
+		rs.feed.Reset() // it lacks what was evicted meanwhile
 	}
 }
 

@@ -326,7 +326,7 @@ func TestANewJobWakesThoseWhoWait(t *testing.T) {
 		t.Fatalf("no job: ready %v, look again after %v", ready, most)
 	}
 	push(1000, collection.Job{Delay: 300})
-	if f.state.records.feed.waits.number.Load() > 0 {
+	if f.state.records.feed.Waits.Len() > 0 {
 		t.Fatal("nobody was woken")
 	}
 	<-woken

@@ -46,7 +46,7 @@ func (s *state) hasExpiredFields(key []byte) bool {
 }
 
 // addTo adds the names to a feed, in front of an operation's change of a client's record.
-func (p *pendingNames) addTo(f *feed, why cause, old *lru.Ref) {
+func (p *pendingNames) addTo(f *observers, why cause, old *lru.Ref) {
 	p.list = reuse.Empty(p.list)
 	if p.fieldsExpired {
 		p.list = append(p.list, eventOfExpiredFields)
@@ -61,7 +61,7 @@ func (p *pendingNames) addTo(f *feed, why cause, old *lru.Ref) {
 		p.list = append(p.list, eventOfRemoval)
 	}
 	p.encoded = op.EventNames{Key: old.Key, Names: p.list, Changed: true}.AppendTo(reuse.Empty(p.encoded))
-	f.add(&op.Event{Why: op.WhySet, Key: p.namesKey, Value: p.encoded})
+	f.Add(&op.Event{Why: op.WhySet, Key: p.namesKey, Value: p.encoded})
 	clear(p.list)
 	p.names = nil
 }

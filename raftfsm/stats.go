@@ -74,7 +74,7 @@ func (f *FSM) Stats() Stats {
 		Sessions:       int64(s.sessions.Len()),
 		Locks:          int64(s.txns.NumLocked()),
 		NamedLocks:     s.records.attached.locks,
-		Waits:          s.records.feed.waits.number.Load(),
+		Waits:          s.records.feed.Waits.Len(),
 		Bytes:          s.evictor.usage().Total(),
 		ProtectedBytes: s.evictor.unevictable(),
 		SessionBytes:   s.sessions.Bytes(),
@@ -135,7 +135,7 @@ func (f *FSM) SessionOwner(id uint64) (owner uint64, known bool) {
 func (f *FSM) MemoryHeld() int64 {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	held, last := f.state.records.cache.Footprint().Held+int64(f.state.records.feed.heldBytes())+f.incoming.Load(), f.state
+	held, last := f.state.records.cache.Footprint().Held+int64(f.state.records.feed.HeldBytes())+f.incoming.Load(), f.state
 	held += f.state.workspace.MemoryHeld()
 	if c := f.state.restore.coming; c != nil && c.state != nil {
 		held += c.state.records.cache.Footprint().Held

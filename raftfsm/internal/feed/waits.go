@@ -1,4 +1,4 @@
-package raftfsm
+package feed
 
 import (
 	"maps"
@@ -12,15 +12,15 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// waits are the reads that wait for a change. Without any, a change costs one comparison.
-type waits struct {
+// Waits are the reads that wait for a change. Without any, a change costs one comparison.
+type Waits struct {
 	number atomic.Int64
 
 	mu       sync.Mutex
-	byKey    map[waited][]*waiting
-	byPrefix map[string][]*waiting
-	lengths  []int      // of the prefixes, each once
-	woken    []*waiting // by the entry that is being applied
+	byKey    map[waited][]*Wait
+	byPrefix map[string][]*Wait
+	lengths  []int   // of the prefixes, each once
+	woken    []*Wait // by the entry that is being applied
 }
 
 // prefixBytes is how much of a prefix is looked at. So a change costs at most so many comparisons, whatever clients wait for. Reads with
@@ -38,7 +38,8 @@ func watchedPrefix(c op.Change) string {
 // once more than it needs to.
 type waited struct{ hash, token uint64 }
 
-type waiting struct {
+// Wait is one read that waits.
+type Wait struct {
 	change op.Change
 	wake   func()
 	at     int // position among those that wait for the same
@@ -46,15 +47,15 @@ type waiting struct {
 
 func waitedOf(c op.Change) waited { return waited{xxhash.Sum64(c.Key), c.Token} }
 
-// add calls wake, once, after the next entry that makes the change. wake must not block. The caller holds
+// Add calls wake, once, after the next entry that makes the change. wake must not block. The caller holds
 // the read lock, since it has read the state before.
-func (s *waits) add(c op.Change, wake func()) *waiting {
-	w := &waiting{change: c, wake: wake}
+func (s *Waits) Add(c op.Change, wake func()) *Wait {
+	w := &Wait{change: c, wake: wake}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.number.Add(1)
 	if s.byKey == nil {
-		s.byKey, s.byPrefix = map[waited][]*waiting{}, map[string][]*waiting{}
+		s.byKey, s.byPrefix = map[waited][]*Wait{}, map[string][]*Wait{}
 	}
 	if !c.Prefix {
 		addTo(s.byKey, waitedOf(c), w)
@@ -68,15 +69,18 @@ func (s *waits) add(c op.Change, wake func()) *waiting {
 	return w
 }
 
-// addWoken is add for a change that the entry being applied has made already.
-func (s *waits) addWoken(wake func()) {
+// AddWoken is Add for a change that the entry being applied has made already.
+func (s *Waits) AddWoken(wake func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.woken = append(s.woken, &waiting{wake: wake})
+	s.woken = append(s.woken, &Wait{wake: wake})
 }
 
-// remove ends a wait.
-func (s *waits) remove(w *waiting) {
+// Len returns how many reads wait.
+func (s *Waits) Len() int64 { return s.number.Load() }
+
+// Remove ends a wait.
+func (s *Waits) Remove(w *Wait) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if w.change.Prefix {
@@ -86,13 +90,13 @@ func (s *waits) remove(w *waiting) {
 	}
 }
 
-func addTo[K comparable](all map[K][]*waiting, at K, w *waiting) {
+func addTo[K comparable](all map[K][]*Wait, at K, w *Wait) {
 	w.at = len(all[at])
 	all[at] = append(all[at], w)
 }
 
 // removeFrom puts the last one in the place of w, since many may wait for the same.
-func removeFrom[K comparable](s *waits, all map[K][]*waiting, at K, w *waiting) {
+func removeFrom[K comparable](s *Waits, all map[K][]*Wait, at K, w *Wait) {
 	same := all[at]
 	if w.at >= len(same) || same[w.at] != w {
 		return // it was woken
@@ -105,8 +109,8 @@ func removeFrom[K comparable](s *waits, all map[K][]*waiting, at K, w *waiting) 
 	}
 }
 
-// changed notes a change of a client's record. hash is that of its key.
-func (s *waits) changed(key []byte, hash uint64) {
+// Changed notes a change of a client's record. hash is that of its key.
+func (s *Waits) Changed(key []byte, hash uint64) {
 	if s.number.Load() == 0 {
 		return
 	}
@@ -123,8 +127,8 @@ func (s *waits) changed(key []byte, hash uint64) {
 	}
 }
 
-// passed notes that others hold a lock than before, among them those with a token.
-func (s *waits) passed(hash uint64, old, next []byte) {
+// Passed notes that others hold a lock than before, among them those with a token.
+func (s *Waits) Passed(hash uint64, old, next []byte) {
 	if s.number.Load() == 0 {
 		return
 	}
@@ -135,8 +139,8 @@ func (s *waits) passed(hash uint64, old, next []byte) {
 	}
 }
 
-// emitted notes a change of the part of an outbox with a key.
-func (s *waits) emitted(key []byte) {
+// Emitted notes a change of the part of an outbox with a key.
+func (s *Waits) Emitted(key []byte) {
 	if s.number.Load() == 0 {
 		return
 	}
@@ -145,8 +149,8 @@ func (s *waits) emitted(key []byte) {
 	takeFrom(s, s.byKey, waitedOf(op.Change{Key: op.OutboxOf(key)}))
 }
 
-// changedAll notes that anything may have changed.
-func (s *waits) changedAll() {
+// ChangedAll notes that anything may have changed.
+func (s *Waits) ChangedAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := slices.AppendSeq(slices.Collect(maps.Values(s.byKey)), maps.Values(s.byPrefix))
@@ -157,7 +161,7 @@ func (s *waits) changedAll() {
 	s.number.Store(0)
 }
 
-func takeFrom[K comparable](s *waits, all map[K][]*waiting, at K) {
+func takeFrom[K comparable](s *Waits, all map[K][]*Wait, at K) {
 	if found := all[at]; len(found) > 0 {
 		s.woken = append(s.woken, found...)
 		s.number.Add(-int64(len(found)))
@@ -166,7 +170,7 @@ func takeFrom[K comparable](s *waits, all map[K][]*waiting, at K) {
 }
 
 // wake wakes those for which there was a change.
-func (s *waits) wake() {
+func (s *Waits) wake() {
 	if len(s.woken) == 0 { // the caller holds the write lock, so nobody appends to it
 		return
 	}

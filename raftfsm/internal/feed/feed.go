@@ -1,4 +1,4 @@
-package raftfsm
+package feed
 
 import (
 	"cmp"
@@ -9,41 +9,31 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// feed has the last events of a group: what entries have done to the records of clients. Each replica makes the
-// same events from the same log, so a cursor is good at all of them. How many of them a replica keeps
-// is its own affair: they are in no snapshot and no digest.
-//
-// Events are in chunks of encoded memory. Readers find theirs under the read lock. Nothing is kept for
-// them here.
-type feed struct {
-	most   int         // bytes of chunks
-	chunks []feedChunk // the oldest first
-	size   int         // of chunks, in bytes
-	start  op.Cursor   // in front of the oldest event that is kept
-	next   op.Cursor   // of the next event of the entry that is being applied
-	end    op.Cursor   // behind the last complete entry
-	waits  waits
-
-	watches keyWatches
-	onPage  func(key, old []byte) // see Config; may be nil
+// Feed has the last events of a group, in chunks of encoded memory.
+type Feed struct {
+	most   int       // bytes of chunks
+	chunks []chunk   // the oldest first
+	size   int       // of chunks, in bytes
+	start  op.Cursor // in front of the oldest event that is kept
+	next   op.Cursor // of the next event of the entry that is being applied
+	end    op.Cursor // behind the last complete entry
+	Waits  Waits
 
 	// No burst of writes displaces the events of these two feeds. They have no such feeds themselves.
-	messages  *feed // the values of op.AttachMessages
-	evictions *feed // the events op.WhyEvicted once more
-
-	flushLog flushLog
+	messages  *Feed // the values of op.AttachMessages
+	evictions *Feed // the events op.WhyEvicted once more
 }
 
-// feedChunk has events, one after the other: the length of the event in four bytes, and the event as
+// chunk has events, one after the other: the length of the event in four bytes, and the event as
 // [op.AppendEvent] encodes it.
-type feedChunk struct {
+type chunk struct {
 	first op.Cursor // of its first event
 	data  []byte
 }
 
 const (
-	// leastFeed is the minimum size of a feed, in bytes.
-	leastFeed = 128 << 10
+	// minBytes is the minimum size of a feed, in bytes.
+	minBytes = 128 << 10
 	// chunkShare is which part of a feed is in one chunk, at most. chunkBytes is the usual maximum, since a reader skips what is in front
 	// of its cursor.
 	chunkShare = 16
@@ -59,15 +49,16 @@ const (
 	evictionShare = 8
 )
 
-func newFeed(most int) *feed {
+// New returns a feed that keeps about so many bytes of changes.
+func New(most int) *Feed {
 	first := op.Cursor{Index: 1}
-	messages := &feed{most: max(most/messageShare, leastFeed), end: first}
-	evictions := &feed{most: max(most/evictionShare, leastFeed), end: first}
-	return &feed{most: max(most, leastFeed), end: first, messages: messages, evictions: evictions}
+	messages := &Feed{most: max(most/messageShare, minBytes), end: first}
+	evictions := &Feed{most: max(most/evictionShare, minBytes), end: first}
+	return &Feed{most: max(most, minBytes), end: first, messages: messages, evictions: evictions}
 }
 
-// of returns the feed that a read asks for.
-func (f *feed) of(o op.Follow) *feed {
+// Of returns the feed that a read asks for.
+func (f *Feed) Of(o op.Follow) *Feed {
 	switch {
 	case o.Prefix && string(o.Key) == op.LoggedMessages:
 		return f.messages
@@ -77,17 +68,27 @@ func (f *feed) of(o op.Follow) *feed {
 	return f
 }
 
-// heldBytes returns the memory of all three feeds.
-func (f *feed) heldBytes() int { return f.size + f.messages.size + f.evictions.size }
+// HeldBytes returns the memory of all three feeds.
+func (f *Feed) HeldBytes() int { return f.size + f.messages.size + f.evictions.size }
 
-func (f *feed) addEviction(key []byte) {
-	f.evictions.add(&op.Event{Why: op.WhyEvicted, Key: key})
-	f.evictions.waits.changed([]byte(op.EvictedKeys), 0)
+// Index returns that of the entry being applied.
+func (f *Feed) Index() uint64 { return f.next.Index }
+
+// AddMessages adds the value of an op.AttachMessages to the feed of messages.
+func (f *Feed) AddMessages(key, value []byte) {
+	f.messages.Add(&op.Event{Why: op.WhySet, Key: key, Value: value})
+	f.messages.Waits.Changed([]byte(op.LoggedMessages), 0)
+}
+
+// AddEviction adds a key to the feed of evictions.
+func (f *Feed) AddEviction(key []byte) {
+	f.evictions.Add(&op.Event{Why: op.WhyEvicted, Key: key})
+	f.evictions.Waits.Changed([]byte(op.EvictedKeys), 0)
 }
 
 // overflows reports whether the oldest chunk must go for a new one, which f.size includes. A message can be larger than its whole feed, so
 // that feed counts neither its oldest nor its newest chunk.
-func (f *feed) overflows(newChunk int) bool {
+func (f *Feed) overflows(newChunk int) bool {
 	switch {
 	case len(f.chunks) == 0:
 		return false
@@ -97,43 +98,50 @@ func (f *feed) overflows(newChunk int) bool {
 	return f.size > f.most
 }
 
-// begin is called before an entry is applied.
-func (f *feed) begin(index uint64) {
+// Begin is called before an entry is applied.
+func (f *Feed) Begin(index uint64) {
 	f.next = op.Cursor{Index: index}
 	if f.start == (op.Cursor{}) {
 		f.start = f.next
 	}
 	if f.messages != nil {
-		f.messages.begin(index)
-		f.evictions.begin(index)
+		f.messages.Begin(index)
+		f.evictions.Begin(index)
 	}
 }
 
-// complete is called when the state is that of index. Then readers may see its events.
-func (f *feed) complete(index uint64) {
+// Complete is called when the state is that of index. Then readers may see its events.
+func (f *Feed) Complete(index uint64) {
 	f.end = op.Cursor{Index: index + 1}
 	if f.start == (op.Cursor{}) {
 		f.start = f.end
 	}
-	f.waits.wake()
+	f.Waits.wake()
 	if f.messages != nil {
-		f.messages.complete(index)
-		f.evictions.complete(index)
+		f.messages.Complete(index)
+		f.evictions.Complete(index)
 	}
 }
 
-// reset drops all events, since the state was replaced by that of a snapshot.
-func (f *feed) reset() {
+// Reset drops all events, since the state was replaced by that of a snapshot.
+func (f *Feed) Reset() {
 	f.chunks, f.size, f.start = nil, 0, op.Cursor{}
-	f.waits.changedAll()
-	f.watches.noteGap()
+	f.Waits.ChangedAll()
 	if f.evictions != nil {
-		f.evictions.reset()
+		f.evictions.Reset()
+		f.messages.Reset()
 	}
 }
 
-// add appends an event, and drops the oldest ones if there are too many.
-func (f *feed) add(e *op.Event) {
+// StartAt declares that an empty feed lacks no event from an index on.
+func (f *Feed) StartAt(index uint64) {
+	f.start = op.Cursor{Index: index}
+	f.messages.start = f.start
+	f.evictions.start = f.start
+}
+
+// Add appends an event, and drops the oldest ones if there are too many.
+func (f *Feed) Add(e *op.Event) {
 	e.At = f.next
 	last := len(f.chunks) - 1
 	most := 4 + 64 + len(e.Key) + min(len(e.Value), op.EventValue) // bytes
@@ -151,15 +159,15 @@ func (f *feed) add(e *op.Event) {
 	f.next.Number++
 }
 
-// grow adds a chunk with room for at least n bytes, and returns its position. In small groups, chunks are small.
+// grow adds a chunk for at least n bytes, and returns its position. In small groups, chunks are small.
 // It takes the memory of a chunk that it drops, if that fits.
-func (f *feed) grow(n int) (last int) {
+func (f *Feed) grow(n int) (last int) {
 	size := max(n, 4<<10, min(f.most/chunkShare, chunkBytes, f.size))
 	var data []byte
 	for f.size += size; f.overflows(size); {
 		data = f.chunks[0].data
 		f.size -= cap(data)
-		f.chunks[0] = feedChunk{}
+		f.chunks[0] = chunk{}
 		f.chunks = f.chunks[1:]
 		f.start = f.next
 		if len(f.chunks) > 0 {
@@ -169,12 +177,15 @@ func (f *feed) grow(n int) (last int) {
 	if cap(data) != size {
 		data = make([]byte, 0, size)
 	}
-	f.chunks = append(f.chunks, feedChunk{first: f.next, data: reuse.Empty(data)})
+	f.chunks = append(f.chunks, chunk{first: f.next, data: reuse.Empty(data)})
 	return len(f.chunks) - 1
 }
 
-// pending reports whether the entry that is being applied may have made an event that o asks for.
-func (f *feed) pending(o op.Follow) bool {
+// Events returns the first events that o asks for, of complete entries.
+func (f *Feed) Events(o op.Follow) op.Events { return f.events(o, f.end) }
+
+// Pending reports whether the entry that is being applied may have made an event that o asks for.
+func (f *Feed) Pending(o op.Follow) bool {
 	if o.From.Compare(f.end) < 0 {
 		o.From = f.end
 	}
@@ -183,7 +194,7 @@ func (f *feed) pending(o op.Follow) bool {
 }
 
 // events returns the first events that o asks for, of those in front of end.
-func (f *feed) events(o op.Follow, end op.Cursor) op.Events {
+func (f *Feed) events(o op.Follow, end op.Cursor) op.Events {
 	switch {
 	case o.From == op.Cursor{}:
 		return op.Events{Next: end}
@@ -193,7 +204,7 @@ func (f *feed) events(o op.Follow, end op.Cursor) op.Events {
 		return op.Events{Next: f.start, Gone: true}
 	}
 	found, looked, n := op.Events{Next: end}, 0, 0
-	later, _ := slices.BinarySearchFunc(f.chunks, o.From, func(c feedChunk, from op.Cursor) int {
+	later, _ := slices.BinarySearchFunc(f.chunks, o.From, func(c chunk, from op.Cursor) int {
 		return cmp.Or(c.first.Compare(from), -1)
 	})
 	for _, chunk := range f.chunks[max(0, later-1):] {
