@@ -40,6 +40,6 @@
 //	evictor         limit, quotas, expiry and eviction      admit.go, evict.go, expire.go, clientlocks.go
 //	backupRestore   the records that a backup brings        coming.go, refills.go
 //
-// snapshot.go writes a snapshot, and restore.go reads one. format.go and internal/frame have its format. Splits are in ownership.go and
+// snapshot.go writes a snapshot, and restore.go reads one. internal/snapfile has its format. Splits are in ownership.go and
 // inherit.go.
 package raftfsm

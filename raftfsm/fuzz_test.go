@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/snapfile"
 )
 
 // FuzzApply applies any bytes as an entry on two replicas: they apply it and agree,
@@ -58,7 +59,7 @@ func FuzzRestore(f *testing.F) {
 	snapshot := smallSnapshot(f)
 	f.Add(snapshot)
 	f.Add(snapshot[:len(snapshot)-1])
-	f.Add([]byte(magic))
+	f.Add([]byte("RRSN"))
 	f.Add(persist(f, takeSnapshot(f, newFSM())))
 	f.Fuzz(checkRestore)
 }
@@ -74,7 +75,7 @@ func FuzzRestoreBlock(f *testing.F) {
 	}
 	f.Add(uint64(9), uint64(1<<63), uint64(3), int64(1<<62), make([]byte, 100), make([]byte, 100))
 	f.Fuzz(func(t *testing.T, stamp, slots, records uint64, bytes int64, block, session []byte) {
-		h := header{MaxBytes: 5000, Time: 1 << 20, Stamp: stamp, Opened: stamp, Slots: slots, Records: records, Bytes: bytes}
+		h := snapfile.Header{MaxBytes: 5000, Time: 1 << 20, Stamp: stamp, Opened: stamp, Slots: slots, Records: records, Bytes: bytes}
 		var sessions [][]byte
 		if len(session) > 0 {
 			sessions = [][]byte{session}

@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/snapfile"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
@@ -171,9 +172,9 @@ func blockOf(s *state, slot uint16) []byte {
 	if s.records.versions[slot] == 0 {
 		return nil
 	}
-	b := appendBlockHead(nil, slot, s.records.versions[slot])
+	b := snapfile.AppendBlockHead(nil, slot, s.records.versions[slot])
 	for _, r := range items(s.records.cache, slot) {
-		b = appendRecord(b, r)
+		b = snapfile.AppendRecord(b, r)
 	}
 	return b
 }
@@ -187,25 +188,25 @@ func sortedTxns(s *state) []*txns.Record {
 // recount computes the digest from the records and sessions.
 func recount(t failer, f *FSM) uint64 {
 	t.Helper()
-	var count tally
+	var count snapfile.Tally
 	for slot := range op.Slots {
 		if block := blockOf(f.state, uint16(slot)); len(block) > 0 {
-			if _, err := count.block(block, nil); err != nil {
+			if _, err := count.AddBlock(block, nil); err != nil {
 				t.Fatalf("recount slot %d: %v", slot, err)
 			}
 		}
 	}
 	for _, x := range f.state.sessions.Copies() {
-		if _, err := count.session(x.AppendTo(nil)); err != nil {
+		if _, err := count.AddSession(x.AppendTo(nil)); err != nil {
 			t.Fatalf("recount: %v", err)
 		}
 	}
 	for _, r := range sortedTxns(f.state) {
-		if _, err := count.txn(r.Encoded()); err != nil {
+		if _, err := count.AddTxn(r.Encoded()); err != nil {
 			t.Fatalf("recount: %v", err)
 		}
 	}
-	return count.digest(header{
+	return count.Digest(snapfile.Header{
 		MaxBytes: f.state.settings.Packed(), Epoch: f.state.settings.Epoch, Time: f.state.time, Stamp: f.state.records.cache.Stamp(), Opened: f.state.sessions.Opened(),
 	})
 }

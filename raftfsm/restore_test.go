@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/frame"
+	"github.com/ringraft/ringraft/raftfsm/internal/snapfile"
 )
 
 // smallSnapshot has everything that a snapshot can have in about a kilobyte: of four
@@ -88,7 +89,7 @@ func TestRestoreSaysWhatIsWrong(t *testing.T) {
 		copy(s[at:], b)
 		return s
 	}
-	firstBlock := preambleSize + 8 + binary.Size(header{}) + 4
+	firstBlock := preambleSize + 8 + binary.Size(snapfile.Header{}) + 4
 	tests := []struct {
 		behaviour string
 		snapshot  []byte
@@ -100,7 +101,7 @@ func TestRestoreSaysWhatIsWrong(t *testing.T) {
 		{"the format before transactions", change(7, 2), "format 2; this program reads formats 4 to 8"},
 		{"the format before sessions", change(7, 1), "format 1; this program reads formats 4 to 8"},
 		{"damaged header", change(preambleSize+8, 0xff), "header: the frame at byte 8 is damaged"},
-		{"damaged block", change(firstBlock+8+blockHead, 0xff), fmt.Sprintf("the frame at byte %d is damaged", firstBlock)},
+		{"damaged block", change(firstBlock+8+snapfile.BlockHead, 0xff), fmt.Sprintf("the frame at byte %d is damaged", firstBlock)},
 		{"cut in a block", snapshot[:firstBlock+20], fmt.Sprintf("cut off at byte %d", firstBlock+20)},
 		{"cut before the trailer", snapshot[:len(snapshot)-36], fmt.Sprintf("trailer: it is cut off at byte %d", len(snapshot)-36)},
 		{"damaged trailer", change(len(snapshot)-5, 0xff), "trailer: the frame"},
@@ -124,7 +125,7 @@ func TestRestoreRefusesAnotherSnapshotsHeader(t *testing.T) {
 	early := persist(t, takeSnapshot(t, f))
 	f.Apply(&raft.Log{Index: 9, Type: raft.LogConfiguration})
 	late := persist(t, takeSnapshot(t, f))
-	head := preambleSize + 8 + binary.Size(header{}) + 4
+	head := preambleSize + 8 + binary.Size(snapfile.Header{}) + 4
 	err := refuses(t, f, "the header of index 1 before the blocks of index 9", append(early[:head:head], late[head:]...))
 	if err == nil || !strings.Contains(err.Error(), "checksum") {
 		t.Errorf("error %v, want one about the checksum", err)
@@ -133,17 +134,17 @@ func TestRestoreRefusesAnotherSnapshotsHeader(t *testing.T) {
 
 // seal writes a snapshot with right checksums around any header and blocks. Counts
 // that h leaves at 0 are made right.
-func seal(t failer, h header, digest uint64, blocks ...[]byte) []byte {
+func seal(t failer, h snapfile.Header, digest uint64, blocks ...[]byte) []byte {
 	t.Helper()
 	return sealSessions(t, h, digest, blocks, nil)
 }
 
 // sealSessions is seal with session blocks.
-func sealSessions(t failer, h header, digest uint64, blocks, sessions [][]byte) []byte {
+func sealSessions(t failer, h snapfile.Header, digest uint64, blocks, sessions [][]byte) []byte {
 	t.Helper()
-	var count tally
+	var count snapfile.Tally
 	for _, b := range sessions {
-		_, _ = count.session(b)
+		_, _ = count.AddSession(b)
 	}
 	if h.Sessions == 0 {
 		h.Sessions = uint64(len(sessions))
@@ -152,7 +153,7 @@ func sealSessions(t failer, h header, digest uint64, blocks, sessions [][]byte) 
 		h.SessionBytes = count.SessionBytes
 	}
 	for _, b := range blocks {
-		_, _ = count.block(b, nil) // the block may be wrong: that is the reader's to find
+		_, _ = count.AddBlock(b, nil) // the block may be wrong: that is the reader's to find
 	}
 	if h.Slots == 0 {
 		h.Slots = uint64(len(blocks))
@@ -164,15 +165,15 @@ func sealSessions(t failer, h header, digest uint64, blocks, sessions [][]byte) 
 		h.Bytes = count.Bytes
 	}
 	if digest == 0 {
-		digest = count.digest(h)
+		digest = count.Digest(h)
 	}
 	var out bytes.Buffer
 	w := frame.NewWriter(&out)
-	err := errors.Join(writePreamble(w, format), w.Fields(h))
+	err := errors.Join(snapfile.WritePreamble(w, op.XXHash, snapfile.FormatPlain), w.Fields(h))
 	for _, b := range slices.Concat(blocks, sessions) {
 		err = errors.Join(err, w.Frame(b))
 	}
-	err = errors.Join(err, w.Fields(trailer{Records: h.Records, Digest: digest, Checksum: w.Checksum()}), w.Flush())
+	err = errors.Join(err, w.Fields(snapfile.Trailer{Records: h.Records, Digest: digest, Checksum: w.Checksum()}), w.Flush())
 	if err != nil {
 		t.Fatalf("seal: %v", err)
 	}
@@ -193,8 +194,8 @@ func TestRestoreRefusesWhatNoStateWrites(t *testing.T) {
 		c[at] = with
 		return c
 	}
-	h := header{MaxBytes: 1000, Stamp: 2}
-	alone := header{MaxBytes: 1000, Stamp: 2, Bytes: cost("a", "1")}
+	h := snapfile.Header{MaxBytes: 1000, Stamp: 2}
+	alone := snapfile.Header{MaxBytes: 1000, Stamp: 2, Bytes: cost("a", "1")}
 	tests := []struct {
 		behaviour string
 		snapshot  []byte
@@ -207,16 +208,16 @@ func TestRestoreRefusesWhatNoStateWrites(t *testing.T) {
 		{"a slot without versions", seal(t, h, 0, a[:2:2], make([]byte, 10)), "too few"},
 		{"a version counter of 0", seal(t, alone, 0, change(9, 0)), "never written"},
 		{"a record of another slot", seal(t, alone, 0, change(len(a)-2, 'z')), "belongs to slot"},
-		{"a version over the counter", seal(t, alone, 0, change(blockHead+15, 9)), "over the slot's counter"},
-		{"unknown flags", seal(t, alone, 0, change(blockHead+32, 12)), "flags 0xc"},
-		{"a record's head cut off", seal(t, alone, 0, a[:blockHead+5]), "cut off"},
+		{"a version over the counter", seal(t, alone, 0, change(snapfile.BlockHead+15, 9)), "over the slot's counter"},
+		{"unknown flags", seal(t, alone, 0, change(snapfile.BlockHead+32, 12)), "flags 0xc"},
+		{"a record's head cut off", seal(t, alone, 0, a[:snapfile.BlockHead+5]), "cut off"},
 		{"a record cut off", seal(t, alone, 0, a[:len(a)-1]), "cut off"},
-		{"a stamp over the count", seal(t, header{MaxBytes: 1000, Stamp: 1}, 0, a, b), "stamp"},
-		{"fewer slots than announced", seal(t, header{MaxBytes: 1000, Stamp: 2, Slots: 3}, 0, a, b), "follows slot"},
-		{"more slots than announced", seal(t, header{MaxBytes: 1000, Stamp: 2, Slots: 1}, 0, a, b), "trailer"},
-		{"another count of records", seal(t, header{MaxBytes: 1000, Stamp: 2, Records: 3}, 0, a, b), "3"},
-		{"another count of bytes", seal(t, header{MaxBytes: 1000, Stamp: 2, Bytes: 500}, 0, a, b), "500"},
-		{"a negative count of bytes", seal(t, header{MaxBytes: 1000, Stamp: 2, Bytes: -1}, 0, a, b), "-1 bytes"},
+		{"a stamp over the count", seal(t, snapfile.Header{MaxBytes: 1000, Stamp: 1}, 0, a, b), "stamp"},
+		{"fewer slots than announced", seal(t, snapfile.Header{MaxBytes: 1000, Stamp: 2, Slots: 3}, 0, a, b), "follows slot"},
+		{"more slots than announced", seal(t, snapfile.Header{MaxBytes: 1000, Stamp: 2, Slots: 1}, 0, a, b), "trailer"},
+		{"another count of records", seal(t, snapfile.Header{MaxBytes: 1000, Stamp: 2, Records: 3}, 0, a, b), "3"},
+		{"another count of bytes", seal(t, snapfile.Header{MaxBytes: 1000, Stamp: 2, Bytes: 500}, 0, a, b), "500"},
+		{"a negative count of bytes", seal(t, snapfile.Header{MaxBytes: 1000, Stamp: 2, Bytes: -1}, 0, a, b), "-1 bytes"},
 		{"another digest", seal(t, h, 77, a, b), "digest"},
 	}
 	for _, test := range tests {
@@ -236,8 +237,8 @@ func TestRestoreRefusesWhatNoStateWrites(t *testing.T) {
 
 // TestRestoreTakesNoMemoryForALength is not parallel: it measures what is allocated.
 func TestRestoreTakesNoMemoryForALength(t *testing.T) {
-	snapshot := seal(t, header{MaxBytes: math.MaxInt64, Bytes: math.MaxInt64, Slots: 1}, 1)
-	block := preambleSize + 8 + binary.Size(header{}) + 4
+	snapshot := seal(t, snapfile.Header{MaxBytes: math.MaxInt64, Bytes: math.MaxInt64, Slots: 1}, 1)
+	block := preambleSize + 8 + binary.Size(snapfile.Header{}) + 4
 	for _, length := range []uint64{4 << 30, 1 << 40, math.MaxInt64, math.MaxUint64} {
 		binary.BigEndian.PutUint64(snapshot[block:], length)
 		var before, after runtime.MemStats
@@ -301,16 +302,16 @@ func TestRestoreRefusesSessionsThatNoStateHas(t *testing.T) {
 	}
 	plain := good().encode()
 	earlier := changed(func(x *rawSession) { x.id = 6 })
-	h := header{MaxBytes: 1000, Time: now, Opened: 7}
-	with := func(change func(h *header)) header {
+	h := snapfile.Header{MaxBytes: 1000, Time: now, Opened: 7}
+	with := func(change func(h *snapfile.Header)) snapfile.Header {
 		c := h
 		change(&c)
 		return c
 	}
-	one := with(func(h *header) { h.SessionBytes = 1 << 30 })
+	one := with(func(h *snapfile.Header) { h.SessionBytes = 1 << 30 })
 	tests := []struct {
 		behaviour string
-		header    header
+		header    snapfile.Header
 		sessions  [][]byte
 		want      string // part of the error, "" if there is none
 	}{
@@ -318,7 +319,7 @@ func TestRestoreRefusesSessionsThatNoStateHas(t *testing.T) {
 		{"out of order", h, [][]byte{plain, earlier}, "session 6 follows session 7"},
 		{"twice", h, [][]byte{plain, plain}, "session 7 follows session 7"},
 		{"id 0", one, [][]byte{changed(func(x *rawSession) { x.id = 0 })}, "session 0 follows"},
-		{"more than were opened", with(func(h *header) { h.Opened = 6 }), [][]byte{plain}, "only 6 were opened"},
+		{"more than were opened", with(func(h *snapfile.Header) { h.Opened = 6 }), [][]byte{plain}, "only 6 were opened"},
 		{"too short a ttl", one, [][]byte{changed(func(x *rawSession) { x.ttl = op.MinSessionTTL - 1 })}, "ttl of 9999"},
 		{"too long a ttl", one, [][]byte{changed(func(x *rawSession) { x.ttl = op.MaxSessionTTL + 1 })}, "ttl of"},
 		{"used in the future", h, [][]byte{changed(func(x *rawSession) { x.deadline = now + x.ttl + 1 })}, "deadline 60001"},
@@ -336,12 +337,12 @@ func TestRestoreRefusesSessionsThatNoStateHas(t *testing.T) {
 		{"an answer's head cut off", one, [][]byte{plain[:len(plain)-7]}, "cut off"},
 		{"an answer cut off", one, [][]byte{plain[:len(plain)-1]}, "cut off"},
 		{"a session cut off", one, [][]byte{plain[:len(new(rawSession).encode())-1]}, "too few"},
-		{"fewer than announced", with(func(h *header) { h.Sessions = 2 }), [][]byte{plain}, "too few"},
-		{"another count of bytes", with(func(h *header) { h.SessionBytes = 500 }), [][]byte{plain}, "of 500"},
-		{"a negative count of bytes", with(func(h *header) { h.SessionBytes = -1 }), nil, "-1 of sessions"},
-		{"more sessions than there can be", with(func(h *header) { h.Sessions = op.MaxSessions + 1 }), nil, "16385 sessions"},
-		{"a time before all time", with(func(h *header) { h.Time = -1 }), nil, "time of -1"},
-		{"a time after all time", with(func(h *header) { h.Time = maxTime + 1 }), nil, "time of"},
+		{"fewer than announced", with(func(h *snapfile.Header) { h.Sessions = 2 }), [][]byte{plain}, "too few"},
+		{"another count of bytes", with(func(h *snapfile.Header) { h.SessionBytes = 500 }), [][]byte{plain}, "of 500"},
+		{"a negative count of bytes", with(func(h *snapfile.Header) { h.SessionBytes = -1 }), nil, "-1 of sessions"},
+		{"more sessions than there can be", with(func(h *snapfile.Header) { h.Sessions = op.MaxSessions + 1 }), nil, "16385 sessions"},
+		{"a time before all time", with(func(h *snapfile.Header) { h.Time = -1 }), nil, "time of -1"},
+		{"a time after all time", with(func(h *snapfile.Header) { h.Time = snapfile.MaxTime + 1 }), nil, "time of"},
 	}
 	for _, test := range tests {
 		t.Run(test.behaviour, func(t *testing.T) {
@@ -387,3 +388,6 @@ func TestMemoryHeldCountsWhatIsBeingRestored(t *testing.T) {
 		t.Errorf("%d bytes after the restore, want %d", got, want)
 	}
 }
+
+// preambleSize is that of the magic, the hash and the format.
+const preambleSize = 8

@@ -67,7 +67,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "timegoesback", what: "Group time is that of the last entry, even if it is an earlier one.",
-		edits: []edit{{`max(s.logTime(), min(e.Time, maxTime))`, `min(e.Time, maxTime)`}},
+		edits: []edit{{`max(s.logTime(), min(e.Time, snapfile.MaxTime))`, `min(e.Time, snapfile.MaxTime)`}},
 		nets:  []net{{"TestSimTimeNeverGoesBackWhileClocksLeap"}, {"TestStateScenarios"}},
 	},
 	{
@@ -146,7 +146,7 @@ var nodeFaults = []fault{
 		name: "skipchecksum", what: "A snapshot is restored though its checksums do not match.",
 		edits: []edit{
 			{`if t.Checksum != whole {`, `if false {`},
-			{`return r.header.verify(r.count, t.Digest)`, `return nil`},
+			{`return r.header.Verify(r.count, t.Digest)`, `return nil`},
 			{`extendCRC(0, payload) != want {`, `extendCRC(0, payload) != want && false {`},
 		},
 		nets: []net{{"TestRestoreRefusesDamage"}},

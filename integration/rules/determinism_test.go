@@ -29,6 +29,7 @@ var deterministic = map[string][]string{
 	"raftfsm/internal/digest":   {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 	"raftfsm/internal/eviction": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 	"raftfsm/internal/feed":     {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"raftfsm/internal/snapfile": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 	"raftfsm/internal/frame":    {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 	"raftfsm/internal/sessions": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 	"raftfsm/internal/txns":     {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},

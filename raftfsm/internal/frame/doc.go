@@ -1,4 +1,4 @@
-// Package frame writes and reads the frames of a snapshot. It knows nothing of their contents, see format.go in package raftfsm.
+// Package frame writes and reads the frames of a snapshot. It knows nothing of their contents, see package snapfile.
 //
 // A frame has these fields, with big-endian integers:
 //

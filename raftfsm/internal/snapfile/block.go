@@ -1,4 +1,4 @@
-package raftfsm
+package snapfile
 
 import (
 	"encoding/binary"
@@ -15,11 +15,11 @@ import (
 //	key length (4)  value length (4)  version (8)  deadline (8)  stamp (8)  flags (1)  key  value
 //
 // with all integers big-endian. That is less than what lru counts for a record, so a
-// block is never longer than blockHead and its records' logical bytes.
+// block is never longer than BlockHead and its records' logical bytes.
 
 const (
-	blockHead  = 2 + 8
-	recordHead = 4 + 4 + 8 + 8 + 8 + 1
+	BlockHead  = 2 + 8
+	RecordHead = 4 + 4 + 8 + 8 + 8 + 1
 
 	flagProtected = 1
 	flagSticky    = 2  // since format 5
@@ -28,12 +28,14 @@ const (
 	flagUsed      = 16 // since feature level 32
 )
 
-func appendBlockHead(b []byte, slot uint16, version uint64) []byte {
+// AppendBlockHead begins the block of a slot.
+func AppendBlockHead(b []byte, slot uint16, version uint64) []byte {
 	b = binary.BigEndian.AppendUint16(b, slot)
 	return binary.BigEndian.AppendUint64(b, version)
 }
 
-func appendRecord(b []byte, ref lru.Ref) []byte {
+// AppendRecord adds a record to a block.
+func AppendRecord(b []byte, ref lru.Ref) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(len(ref.Key)))
 	b = binary.BigEndian.AppendUint32(b, uint32(len(ref.Value)))
 	b = binary.BigEndian.AppendUint64(b, ref.Version)
@@ -60,75 +62,75 @@ func appendRecord(b []byte, ref lru.Ref) []byte {
 	return longcopy.Append(b, ref.Value)
 }
 
-// block reads an encoded block: next steps to the next record, until it is false;
+// Block reads an encoded block: next steps to the next record, until it is false;
 // then err says whether that was the end.
-type block struct {
+type Block struct {
 	hash    op.Hash
-	slot    uint16
-	version uint64
+	Slot    uint16
+	Version uint64
 
-	key  []byte   // of the record that next stepped to; aliases the block
-	item lru.Item // its value aliases the block
+	Key  []byte   // of the record that next stepped to; aliases the block
+	Item lru.Item // its value aliases the block
 	err  error
 
 	rest []byte
 }
 
-func openBlock(b []byte) (*block, error) {
-	if len(b) < blockHead {
+func openBlock(b []byte) (*Block, error) {
+	if len(b) < BlockHead {
 		return nil, fmt.Errorf("%d bytes are too few for a block", len(b))
 	}
 	slot := binary.BigEndian.Uint16(b)
 	if slot >= op.Slots {
 		return nil, fmt.Errorf("slot %d is over the last one, %d", slot, op.Slots-1)
 	}
-	return &block{slot: slot, version: binary.BigEndian.Uint64(b[2:]), rest: b[blockHead:]}, nil
+	return &Block{Slot: slot, Version: binary.BigEndian.Uint64(b[2:]), rest: b[BlockHead:]}, nil
 }
 
-func (b *block) next() bool {
+func (b *Block) next() bool {
 	if b.err != nil || len(b.rest) == 0 {
 		return false
 	}
-	if len(b.rest) < recordHead {
-		b.err = fmt.Errorf("slot %d: a record is cut off", b.slot)
+	if len(b.rest) < RecordHead {
+		b.err = fmt.Errorf("slot %d: a record is cut off", b.Slot)
 		return false
 	}
-	head, body := b.rest[:recordHead], b.rest[recordHead:]
+	head, body := b.rest[:RecordHead], b.rest[RecordHead:]
 	key, value := uint64(binary.BigEndian.Uint32(head)), uint64(binary.BigEndian.Uint32(head[4:]))
 	if key+value > uint64(len(body)) {
-		b.err = fmt.Errorf("slot %d: a record of %d bytes is cut off", b.slot, key+value)
+		b.err = fmt.Errorf("slot %d: a record of %d bytes is cut off", b.Slot, key+value)
 		return false
 	}
-	b.key, b.rest = body[:key], body[key+value:]
-	b.item = lru.Item{
+	b.Key, b.rest = body[:key], body[key+value:]
+	b.Item = lru.Item{
 		Value:     body[key : key+value : key+value],
 		Version:   binary.BigEndian.Uint64(head[8:]),
 		Deadline:  int64(binary.BigEndian.Uint64(head[16:])),
 		Stamp:     binary.BigEndian.Uint64(head[24:]),
-		Kind:      uint8(op.KindOf(b.key)),
+		Kind:      uint8(op.KindOf(b.Key)),
 		Protected: head[32]&flagProtected != 0,
 		Sticky:    head[32]&flagSticky != 0,
 		Used:      head[32]&flagUsed != 0,
 	}
 	switch {
 	case head[32]&flagTree != 0:
-		b.item.Kind = uint8(op.TreeKind)
+		b.Item.Kind = uint8(op.TreeKind)
 	case head[32]&flagLock != 0:
-		b.item.Kind = uint8(op.ClientLockKind)
+		b.Item.Kind = uint8(op.ClientLockKind)
 	}
 	b.err = b.check(head[32])
 	return b.err == nil
 }
 
 // check refuses what no state machine of this format writes.
-func (b *block) check(flags byte) error {
+func (b *Block) check(flags byte) error {
 	switch kind := flags & (flagTree | flagLock); {
-	case flags >= 2*flagUsed || kind == flagTree|flagLock || kind != 0 && op.KindOf(b.key) != op.ValueKind:
-		return fmt.Errorf("slot %d, key %q: flags %#x are unknown", b.slot, b.key, flags)
-	case b.item.Version > b.version:
-		return fmt.Errorf("slot %d, key %q: version %d is over the slot's counter, %d", b.slot, b.key, b.item.Version, b.version)
-	case b.hash.SlotOf(b.key) != b.slot:
-		return fmt.Errorf("slot %d, key %q: the key belongs to slot %d", b.slot, b.key, b.hash.SlotOf(b.key))
+	case flags >= 2*flagUsed || kind == flagTree|flagLock || kind != 0 && op.KindOf(b.Key) != op.ValueKind:
+		return fmt.Errorf("slot %d, key %q: flags %#x are unknown", b.Slot, b.Key, flags)
+	case b.Item.Version > b.Version:
+		return fmt.Errorf("slot %d, key %q: version %d is over the slot's counter, %d", b.Slot, b.Key, b.Item.Version, b.Version)
+	case b.hash.SlotOf(b.Key) != b.Slot:
+		return fmt.Errorf("slot %d, key %q: the key belongs to slot %d", b.Slot, b.Key, b.hash.SlotOf(b.Key))
 	}
 	return nil
 }
