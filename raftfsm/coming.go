@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
+	"github.com/ringraft/ringraft/raftfsm/internal/flushmark"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -181,7 +182,7 @@ func (rs *records) recordsOfTheGroup() (records []lru.Ref) {
 	var keys [][]byte
 	for rank, more := uint64(0), true; more; more = rank > 0 {
 		rank = rs.cache.Walk(0, rank, pieceBytes, func(r lru.Ref) {
-			if op.KindOf(r.Key) == op.TermKind && string(r.Key) != flushKey { // its stamps are those of this cache
+			if op.KindOf(r.Key) == op.TermKind && string(r.Key) != flushmark.Key { // its stamps are those of this cache
 				keys = append(keys, bytes.Clone(r.Key))
 			}
 		})

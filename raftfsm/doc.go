@@ -36,7 +36,7 @@
 //	txns.Table      prepared and decided transactions       internal/txns
 //	feed.Feed       the last changes, and waiting reads     internal/feed
 //	records         cache, versions, digest, counts         records.go, gate.go
-//	flushes         hides and removes flushed records       flush.go
+//	flushes         hides and removes flushed records       flush.go, internal/flushmark
 //	evictor         limit, quotas, expiry and eviction      admit.go, evict.go, expire.go, clientlocks.go
 //	backupRestore   the records that a backup brings        coming.go, refills.go
 //

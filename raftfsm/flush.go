@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/flushmark"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
@@ -44,18 +45,13 @@ func (fl *flushes) Flush(o op.Flush) (complete bool) {
 		fl.removeAllFlushed()
 		return complete
 	}
-	old := fl.records.ref(0, []byte(flushKey))
-	fl.records.change(stored, &old, lru.Item{Value: fl.records.flushed.encode(), Kind: uint8(op.TermKind), Protected: true})
+	old := fl.records.ref(0, []byte(flushmark.Key))
+	fl.records.change(stored, &old, lru.Item{Value: fl.records.flushed.Encode(), Kind: uint8(op.TermKind), Protected: true})
 	if !fl.settings.Tenants && fl.records.partitions.HasQuota() {
 		fl.records.partitions.Reclassify(fl.records.cache) // sweeps remove before they classify, so flushed records count for no quota
 	}
 	fl.records.feed.Waits.ChangedAll()
 	return complete
-}
-
-// includesClass reports whether a flush of some databases concerns a class.
-func includesClass(databases database.Set, class int) bool {
-	return databases == database.All() || class != mediaClass && databases.Has(class)
 }
 
 // lockedAmong returns the records that transactions have locked, of those that a flush would hide. Their values are not valid. none is false
@@ -64,8 +60,8 @@ func (fl *flushes) lockedAmong(databases database.Set) (locked []lru.Ref, none b
 	none = true
 	for _, name := range fl.txns.LockedKeys() {
 		key := []byte(name)
-		class, ok := classOf(key, uint8(op.KindOf(key)))
-		if !ok || !includesClass(databases, class) {
+		class, ok := flushmark.ClassOf(key, uint8(op.KindOf(key)))
+		if !ok || !flushmark.Includes(databases, class) {
 			continue
 		}
 		none = false
@@ -85,8 +81,8 @@ func (fl *flushes) markFlushed(databases database.Set) {
 	fl.rank = 0
 	fl.queue = nil
 	fl.records.flushed.Index = fl.records.feed.Index()
-	for class := range flushClasses {
-		if includesClass(databases, class) {
+	for class := range flushmark.Classes {
+		if flushmark.Includes(databases, class) {
 			fl.records.flushClass(class)
 		}
 	}
@@ -125,7 +121,7 @@ func (fl *flushes) removeFlushed() (steps int) {
 	}
 	r, ok := fl.next()
 	if !ok {
-		mark := fl.records.ref(0, []byte(flushKey))
+		mark := fl.records.ref(0, []byte(flushmark.Key))
 		fl.records.change(flushed, &mark, lru.Item{})
 		fl.records.flushed = nil
 		return 1
@@ -148,7 +144,7 @@ func (fl *flushes) next() (r lru.Ref, ok bool) {
 			r = lru.Ref{Slot: fl.slot, Key: fl.queue[0].key}
 			fl.queue = fl.queue[1:]
 			r.Item, _ = fl.records.cache.Seek(r.Slot, r.Key)
-			if fl.records.flushed.marks(r.Key, &r.Item) { // otherwise a write has replaced it
+			if fl.records.flushed.Hides(r.Key, &r.Item) { // otherwise a write has replaced it
 				return r, true
 			}
 		}
@@ -159,7 +155,7 @@ func (fl *flushes) next() (r lru.Ref, ok bool) {
 // fillQueue takes the flushed records from the next leaf of the slot's table.
 func (fl *flushes) fillQueue() {
 	fl.rank = fl.records.cache.Walk(fl.slot, fl.rank, 1, func(r lru.Ref) {
-		if fl.records.flushed.marks(r.Key, &r.Item) {
+		if fl.records.flushed.Hides(r.Key, &r.Item) {
 			fl.queue = append(fl.queue, rankedKey{fl.records.cache.Rank(r.Key), bytes.Clone(r.Key)})
 		}
 	})
@@ -192,15 +188,16 @@ func (fl *flushes) stepsToRemoveFlushed() (steps int) {
 }
 
 // load finds the flushed records of a state that was read from a snapshot.
-func (fl *flushes) load() (err error) {
-	mark := fl.records.ref(0, []byte(flushKey))
+func (fl *flushes) load() error {
+	mark := fl.records.ref(0, []byte(flushmark.Key))
 	if mark.Stamp == 0 {
 		return nil
 	}
-	fl.records.flushed, err = decodeFlushed(mark.Value)
+	decoded, err := flushmark.Decode(mark.Value)
 	if err != nil {
 		return err
 	}
+	fl.records.flushed = &flushedRecords{Mark: *decoded}
 	fl.eachFlushed(func(r lru.Ref) { fl.records.flushed.add(&r, 1) })
 	if fl.settings.Tenants && fl.records.partitions.Partitions() > 1 { // the records were counted for their rules before the mark was known
 		p := &fl.records.partitions

@@ -25,15 +25,16 @@ var deterministic = map[string][]string{
 	"op":      {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 	"raftfsm": {"math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 
-	"internal/redis/datatype":   {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/digest":   {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/eviction": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/feed":     {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/snapfile": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/frame":    {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/sessions": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/txns":     {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"shard/internal/meta":       {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"internal/redis/datatype":    {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"raftfsm/internal/digest":    {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"raftfsm/internal/eviction":  {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"raftfsm/internal/feed":      {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"raftfsm/internal/snapfile":  {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"raftfsm/internal/flushmark": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"raftfsm/internal/frame":     {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"raftfsm/internal/sessions":  {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"raftfsm/internal/txns":      {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"shard/internal/meta":        {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 }
 
 func TestApplyTouchesNothingButItsArguments(t *testing.T) {
