@@ -38,7 +38,7 @@
 //	records         cache, versions, digest, counts         records.go, gate.go
 //	flushes         hides and removes flushed records       flush.go, internal/flushmark
 //	evictor         limit, quotas, expiry and eviction      admit.go, evict.go, expire.go, clientlocks.go
-//	backupRestore   the records that a backup brings        coming.go, refills.go
+//	backupRestore   the records that a backup brings        backuprestore.go, refills.go
 //
 // snapshot.go writes a snapshot, and restore.go reads one. internal/snapfile has its format. Splits are in ownership.go and
 // inherit.go.

@@ -41,7 +41,7 @@ func (f *FSM) Lineage() Lineage {
 	defer f.mu.RUnlock()
 	o := &f.state.records.owned
 	line := Lineage{Follows: o.Follows, From: o.From, Copy: o.Copy, Split: o.Split, Since: o.Since, Open: o.Open != 0}
-	if c := f.state.restore.coming; c != nil {
+	if c := f.state.restore.staged; c != nil {
 		line.Coming, line.Refills = c.Restore, c.Refills
 	}
 	return line

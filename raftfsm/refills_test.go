@@ -67,14 +67,14 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 				ops = []op.Write{set(fmt.Sprint("old ", i), value+value), record}
 			}
 			w.do(t, now, ops...)
-			if s := w.logged.state; s.restore.coming.bytesInMemory() > 0 && s.evictor.usage().Total()+s.restore.coming.bytesInMemory() > limit {
-				t.Fatalf("the group holds %d and %d bytes", s.evictor.usage().Total(), s.restore.coming.bytesInMemory())
+			if s := w.logged.state; s.restore.staged.bytesInMemory() > 0 && s.evictor.usage().Total()+s.restore.staged.bytesInMemory() > limit {
+				t.Fatalf("the group holds %d and %d bytes", s.evictor.usage().Total(), s.restore.staged.bytesInMemory())
 			}
 		}
 		if _, err := w.logged.Snapshot(); err == nil || w.logged.MaySnapshot() {
 			t.Fatal("a snapshot could drop the records from the log")
 		}
-		dropped := w.logged.state.restore.coming.state == nil
+		dropped := w.logged.state.restore.staged.state == nil
 		w.do(t, now, op.Suspend{Restore: 9})
 		w.do(t, now, op.EndRestore{Restore: 9, Done: true, FreshIDs: true})
 		if dropped != (w.reread > 0) || dump(w.logged) != dump(w.plain) {

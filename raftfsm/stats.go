@@ -92,7 +92,7 @@ func (f *FSM) Stats() Stats {
 		Applying:          s.records.classifying(),
 	}
 	stats.setKeys(s.records.keyStats(s.records.shedSlots(false)))
-	if c := s.restore.coming; c.logged() {
+	if c := s.restore.staged; c.logged() {
 		stats.Staged = c.log.bytes
 	}
 	if stats.Shedding {
@@ -137,7 +137,7 @@ func (f *FSM) MemoryHeld() int64 {
 	defer f.mu.RUnlock()
 	held, last := f.state.records.cache.Footprint().Held+int64(f.state.records.feed.HeldBytes())+f.incoming.Load(), f.state
 	held += f.state.workspace.MemoryHeld()
-	if c := f.state.restore.coming; c != nil && c.state != nil {
+	if c := f.state.restore.staged; c != nil && c.state != nil {
 		held += c.state.records.cache.Footprint().Held
 	}
 	for _, s := range f.open {

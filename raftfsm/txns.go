@@ -93,7 +93,7 @@ func (s *state) carryOut(p *op.Part) (items []op.Item) {
 		case op.KindOf(e.Key) == op.NamesKind:
 			s.records.applyEventNames(e.Key, e.Record.Value, true)
 		default:
-			it.Version, _, _ = s.Store(e.Key, e.Record) // promised: it is not refused
+			it.Version, _, _ = s.Store(e.Key, e.Record) // admitted: it is not refused
 		}
 		if !quiet {
 			items[i] = it

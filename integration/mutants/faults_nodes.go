@@ -20,7 +20,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "snapshotinrestore", what: "A snapshot drops the entries that have the records of a restore.",
-		edits: []edit{{` && !s.restore.coming.logged()`, ``}, {`case coming && f.state.restore.coming.logged():`, `case f.state.restore.coming.logged():` + "\ncoming = false\ncase false:"}},
+		edits: []edit{{` && !s.restore.staged.logged()`, ``}, {`case staged && f.state.restore.staged.logged():`, `case f.state.restore.staged.logged():` + "\nstaged = false\ncase false:"}},
 		nets:  []net{{"TestSimFullClusterRestoresThroughKills"}},
 	},
 	{

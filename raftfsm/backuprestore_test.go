@@ -28,7 +28,7 @@ func TestRestoreIsSeenAtItsEnd(t *testing.T) {
 		counted := op.Command{Session: id, Sequence: 1, Op: op.Add{Key: []byte("counter"), Delta: 1}}
 		run(t, f, 1000, counted)
 		again := func(name string) {
-			if !f.state.restore.coming.logged() && rapid.Bool().Draw(t, name) {
+			if !f.state.restore.staged.logged() && rapid.Bool().Draw(t, name) {
 				next := restored(t, persist(t, takeSnapshot(t, f)))
 				if next.Mark() != f.Mark() {
 					t.Fatalf("a snapshot is restored as %+v, want %+v", next.Mark(), f.Mark())

@@ -23,52 +23,52 @@ type backupRestore struct {
 	txns    *txns.Table // a group with locked keys is not suspended
 	records *records
 
-	coming *coming     // of the newest restore that has not ended, or nil
-	ended  *restoreEnd // nil, except from EndRestore to the end of its entry
+	staged *stagedRestore // of the newest restore that has not ended, or nil
+	ended  *restoreEnd    // nil, except from EndRestore to the end of its entry
 	// continued has the first parts of a long record, by slot. It is nil unless this is the state that a restore fills.
 	continued map[uint16][][]byte
 }
 
-// coming is the state that a group gets when a restore ends. It fills up beside the state that serves. Without the setting
+// stagedRestore is the state that a group gets when a restore ends. It fills up beside the state that serves. Without the setting
 // Compact, it is in the snapshots of that state. See refills.go, and docs/decisions/0047-backups.md.
-type coming struct {
-	comingHead
+type stagedRestore struct {
+	stagedHead
 	state *state     // has records only; nil if they are only in the log
 	log   *refillLog // nil if the restore began without the setting Compact
 }
 
 // restoreEnd is a restore whose records take the place of the state after the entry being applied.
 type restoreEnd struct {
-	*coming
+	*stagedRestore
 	freshIDs bool
 }
 
-// comingHead is what a snapshot has of it, in front of the state.
-type comingHead struct {
+// stagedHead is what a snapshot has of it, in front of the state.
+type stagedHead struct {
 	Restore uint64 // the id of the restore
 	Refills uint64 // how often records have come
 }
 
 // term is its part of the digest. c may be nil.
-func (c *coming) term() uint64 {
+func (c *stagedRestore) term() uint64 {
 	if c == nil {
 		return 0
 	}
 	if c.logged() {
-		return digest.Term(digest.Coming, c.Restore, c.Refills, 0, uint64(c.log.bytes), 0)
+		return digest.Term(digest.Staged, c.Restore, c.Refills, 0, uint64(c.log.bytes), 0)
 	}
-	return digest.Term(digest.Coming, c.Restore, c.Refills, c.state.digest(), 0, 0)
+	return digest.Term(digest.Staged, c.Restore, c.Refills, c.state.digest(), 0, 0)
 }
 
 // expect returns the state for a restore, or nil if that is over or a later one has begun.
-func (br *backupRestore) expect(restore uint64) *coming {
-	if restore <= br.records.owned.Split || br.coming != nil && restore < br.coming.Restore {
+func (br *backupRestore) expect(restore uint64) *stagedRestore {
+	if restore <= br.records.owned.Split || br.staged != nil && restore < br.staged.Restore {
 		return nil
 	}
-	if br.coming == nil || br.coming.Restore != restore {
-		br.coming = br.newComing(restore)
+	if br.staged == nil || br.staged.Restore != restore {
+		br.staged = br.newStaged(restore)
 	}
-	c := br.coming
+	c := br.staged
 	c.Refills++
 	if !c.logged() {
 		c.state.time = br.time
@@ -77,13 +77,13 @@ func (br *backupRestore) expect(restore uint64) *coming {
 	return c
 }
 
-func (br *backupRestore) newComing(restore uint64) *coming {
-	head := comingHead{Restore: restore}
+func (br *backupRestore) newStaged(restore uint64) *stagedRestore {
+	head := stagedHead{Restore: restore}
 	if !br.settings.Compact {
-		return &coming{comingHead: head, state: newStateIn(br.records.memory, br.slotHash, br.refillSettings())}
+		return &stagedRestore{stagedHead: head, state: newStateIn(br.records.memory, br.slotHash, br.refillSettings())}
 	}
 	log := br.newRefillLog()
-	return &coming{comingHead: head, state: log.emptyState(), log: log}
+	return &stagedRestore{stagedHead: head, state: log.emptyState(), log: log}
 }
 
 // refillSettings are those of the state that a restore fills. Under rules it evicts nothing: collections arrive page by page.
@@ -130,16 +130,16 @@ func (br *backupRestore) Suspend(o op.Suspend) op.Result {
 
 // suspendedFor reports whether the group serves nobody because of a restore.
 func (br *backupRestore) suspendedFor(restore uint64) bool {
-	return br.records.owned.Open != 0 && br.records.owned.Split == restore && br.coming != nil && br.coming.Restore == restore
+	return br.records.owned.Open != 0 && br.records.owned.Split == restore && br.staged != nil && br.staged.Restore == restore
 }
 
 // EndRestore must be the last command of its entry: later ones would change the state that is replaced.
 func (br *backupRestore) EndRestore(o op.EndRestore) {
-	if br.coming == nil || br.coming.Restore != o.Restore {
+	if br.staged == nil || br.staged.Restore != o.Restore {
 		return
 	}
-	next, suspended := br.coming, br.suspendedFor(o.Restore)
-	br.coming = nil
+	next, suspended := br.staged, br.suspendedFor(o.Restore)
+	br.staged = nil
 	if !suspended {
 		return
 	}
