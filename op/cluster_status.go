@@ -113,7 +113,7 @@ type ReplicaStatus struct {
 	Reason  string `codec:"reason"` // why it is quarantined, or should not lead
 
 	Expiring int64 `codec:"expiring,omitempty"` // the part of Keys with a time to live
-	// Databases divides Keys and Expiring. It is nil if all keys are in database 0.
+	// Databases divides Keys and Expiring. It is nil if all keys are in database 0, and have no time to live.
 	Databases *DatabaseCounts `codec:"databases,omitempty"`
 	// HighDatabases continues it from database 16 on. It is nil if these have no keys.
 	HighDatabases *[]DatabaseCount `codec:"high_databases,omitempty"`
@@ -184,6 +184,8 @@ type DatabaseCount struct {
 type KeyCount struct {
 	Keys     int64 `codec:"keys,omitempty"`
 	Expiring int64 `codec:"expiring,omitempty"` // the part of Keys with a time to live
+	// MeanDeadline is the average of their deadlines, in ms since the Unix epoch. It is 0 if that is not known.
+	MeanDeadline int64 `codec:"mean_deadline,omitempty"`
 }
 
 // LastEntry is the newest entry that a replica has on disk, applied or not. A recovery would go on from there.

@@ -15,7 +15,8 @@ func (f *FSM) RuleUse(key []byte) sizing.RuleUse {
 		return sizing.RuleUse{}
 	}
 	p := f.state.records.partitions.At(i)
-	return sizing.RuleUse{Bytes: p.Bytes, Evictable: p.Bytes - p.Unevictable, Quota: p.Quota}
+	removed := sizing.Removals{Expired: p.Expired.Load(), Evicted: p.Evicted.Load()}
+	return sizing.RuleUse{Removed: removed, Bytes: p.Bytes, Evictable: p.Bytes - p.Unevictable, Quota: p.Quota}
 }
 
 // SizeOf returns the logical bytes of a key, with all pages.

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -23,6 +24,15 @@ func (d *databases) add(slot uint16, key []byte, it *lru.Item, sign int64) {
 		change.Expiring = sign
 	}
 	d.addTo(db, slot, change)
+	d.byNumber[db].deadlines.add(sign * it.Deadline)
+}
+
+// moveDeadline counts another deadline of a record that has had one.
+func (d *databases) moveDeadline(r *lru.Ref, deadline int64) {
+	if deadline != r.Deadline && r.Kind <= lru.OwnKinds {
+		db, _ := database.Split(r.Key)
+		d.byNumber[db].deadlines.add(deadline - r.Deadline)
+	}
 }
 
 func (d *databases) addTo(db int, slot uint16, change op.KeyCount) {
@@ -54,6 +64,7 @@ func (d *databases) of(db int) *keyCounts {
 type keyCounts struct {
 	total          op.KeyCount
 	keys, expiring slotCounts
+	deadlines      deadlineSum // of all slots; only for a single database
 }
 
 func (c *keyCounts) add(slot uint16, change op.KeyCount) {
@@ -91,6 +102,15 @@ func (rs *records) countKeys(db int, omitted *slotSet) op.KeyCount {
 	return minus(rs.databases.of(db).outside(omitted), rs.flushed.of(db).outside(omitted))
 }
 
+// meanDeadline returns [op.KeyCount.MeanDeadline] for a database that has keys. During a split, it covers both halves.
+func (rs *records) meanDeadline(db int) int64 {
+	sum := rs.databases.of(db).deadlines
+	if flushed := rs.flushed.of(db); flushed != nil {
+		sum = sum.minus(flushed.deadlines)
+	}
+	return timeshift.Add(sum.mean(rs.countKeys(db, nil).Expiring), rs.attached.clock.WallOffset)
+}
+
 // countInSlot is countKeys for one slot.
 func (rs *records) countInSlot(db int, slot uint16) op.KeyCount {
 	return minus(rs.databases.of(db).inSlot(slot), rs.flushed.of(db).inSlot(slot))
@@ -123,6 +143,9 @@ func (f *FSM) CountKeys(first, last int, withoutLeaving bool) []op.DatabaseCount
 	var counts []op.DatabaseCount
 	for db := first; db <= last; db++ {
 		if n := s.records.countKeys(db, omitted); n.Keys > 0 {
+			if n.Expiring > 0 {
+				n.MeanDeadline = s.records.meanDeadline(db)
+			}
 			counts = append(counts, op.DatabaseCount{DB: db, KeyCount: n})
 		}
 	}

@@ -28,8 +28,7 @@ func (rs *records) applyEventNames(key, value []byte, prepared bool) {
 // nameFieldExpiry adds Redis's events for an expired record, if it is a hash that has ended with its last field. All replicas must number
 // their events alike, so that begins with a group setting.
 func (rs *records) nameFieldExpiry(old *lru.Ref) {
-	hash := record(old.Item)
-	if !hash.EndsWithFields() || hash.OwnDeadline() == hash.Deadline || !rs.settings.SafeEviction {
+	if !endsWithLastField(old) || !rs.settings.SafeEviction {
 		return
 	}
 	const ofHashes, generic = "h", "g" // the classes

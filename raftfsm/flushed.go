@@ -59,6 +59,9 @@ func (rs *records) flushClass(class int) {
 		for slot := range stored.keys.used {
 			f.databases.addTo(class, slot, rs.countInSlot(class, slot))
 		}
+		if flushed := f.of(class); flushed != nil {
+			flushed.deadlines = stored.deadlines
+		}
 	}
 }
 

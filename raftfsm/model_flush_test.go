@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"bytes"
 	"maps"
+	"math/big"
 	"slices"
 	"testing"
 
@@ -40,16 +41,21 @@ func (m *model) values() map[string]string {
 func (m *model) checkCounts(t *rapid.T, f *FSM) {
 	m.forgetEnded(f)
 	var want [database.Count]op.KeyCount
+	var deadlines [database.Count]big.Int
 	for key, it := range m.records {
 		db, _ := database.Split([]byte(key))
 		want[db].Keys++
 		if it.Deadline != 0 {
 			want[db].Expiring++
+			deadlines[db].Add(&deadlines[db], big.NewInt(it.Deadline))
 		}
 	}
 	var counts [database.Count]op.KeyCount
 	for _, count := range f.CountKeys(0, database.Count-1, false) {
-		counts[count.DB] = count.KeyCount
+		if mean := new(big.Int).Div(&deadlines[count.DB], big.NewInt(max(count.Expiring, 1))); mean.Int64() != count.MeanDeadline {
+			t.Fatalf("database %d has the mean deadline %d, want %d", count.DB, count.MeanDeadline, mean)
+		}
+		counts[count.DB] = op.KeyCount{Keys: count.Keys, Expiring: count.Expiring}
 	}
 	for db := range want {
 		if counts[db] != want[db] {

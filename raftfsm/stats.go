@@ -157,6 +157,7 @@ func (f *FSM) Use() sizing.GroupUse {
 	if !f.state.records.follows() {
 		use.Evictable = ev.records.partitions.Evictable()
 	}
+	use.Removed = sizing.Removals{Expired: f.state.records.counts.expiredKeys, Evicted: f.state.records.counts.evictedKeys}
 	return use
 }
 

@@ -54,7 +54,7 @@ type Figures struct {
 	Locked        bool                `codec:"locked,omitempty"` // they may lack a prepared transaction
 	Keys          int64               `codec:"keys"`
 	Expiring      int64               `codec:"expiring"`
-	Databases     *op.DatabaseCounts  `codec:"databases,omitempty"`      // nil if all keys are in database 0
+	Databases     *op.DatabaseCounts  `codec:"databases,omitempty"`      // see op.ReplicaStatus
 	HighDatabases *[]op.DatabaseCount `codec:"high_databases,omitempty"` // see op.ReplicaStatus
 }
 

@@ -7,13 +7,18 @@ type GroupUse struct {
 	Evictable int64   // the part of Committed that the policy lets go
 	Pending   int64   // of unfinished writes, which evict nothing by themselves
 	Own       RuleUse // of the rule that was asked for
+	Removed   Removals
 }
+
+// Removals are the keys of clients that a replica has removed by itself, since its start.
+type Removals struct{ Expired, Evicted uint64 }
 
 // RuleUse is what one rule has in a group, in logical bytes.
 type RuleUse struct {
 	Bytes     int64
 	Evictable int64
 	Quota     int64 // the group's share; 0 is none
+	Removed   Removals
 }
 
 // RecordUse is what all replicas of a node have in memory.

@@ -9,7 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/striped"
 )
 
-// Counts are the calls of one operation since the start or the last Reset.
+// Counts are the calls of one operation since the start.
 type Counts struct {
 	Calls    striped.Counter
 	Rejected atomic.Int64 // not carried out; they are not in Calls
@@ -17,6 +17,8 @@ type Counts struct {
 
 	nanos atomic.Int64
 	times [classes]atomic.Int64 // measured calls by duration, see classOf
+
+	atReset atomic.Pointer[Counts] // nil before the first Reset
 }
 
 // Measured says how many bursts of calls there are for each that is measured. It counts as so many. A
@@ -100,13 +102,37 @@ func (c *Counts) Powers() (calls [64]int64) {
 
 func powerOf(class int) int { return bits.Len64(max(longest(class), 1) - 1) }
 
-// Reset sets all counts to 0.
+// Reset lets SinceReset begin at 0. The counts themselves feed metrics, so they never fall.
 func (c *Counts) Reset() {
-	c.Calls.Reset()
-	for _, n := range []*atomic.Int64{&c.Rejected, &c.Failed, &c.nanos} {
-		n.Store(0)
+	if c.Calls.Load()+c.Rejected.Load() > 0 {
+		c.atReset.Store(c.minus(new(Counts)))
 	}
+}
+
+// SinceReset returns the counts since the last Reset, which the caller must not change.
+func (c *Counts) SinceReset() *Counts {
+	if earlier := c.atReset.Load(); earlier != nil {
+		return c.minus(earlier)
+	}
+	return c
+}
+
+// CallsSinceReset is a cheaper way to the Calls of SinceReset.
+func (c *Counts) CallsSinceReset() int64 {
+	if earlier := c.atReset.Load(); earlier != nil {
+		return c.Calls.Load() - earlier.Calls.Load()
+	}
+	return c.Calls.Load()
+}
+
+func (c *Counts) minus(earlier *Counts) *Counts {
+	since := new(Counts)
+	since.Calls.Add(c.Calls.Load() - earlier.Calls.Load())
+	since.Rejected.Store(c.Rejected.Load() - earlier.Rejected.Load())
+	since.Failed.Store(c.Failed.Load() - earlier.Failed.Load())
+	since.nanos.Store(c.nanos.Load() - earlier.nanos.Load())
 	for i := range c.times {
-		c.times[i].Store(0)
+		since.times[i].Store(c.times[i].Load() - earlier.times[i].Load())
 	}
+	return since
 }

@@ -30,7 +30,7 @@ func TestPowersCountEachCallOnce(t *testing.T) {
 		t.Errorf("%d calls, %d measured, took %v", c.Calls.Load(), c.Timed(), c.Took())
 	}
 	c.Reset()
-	if c.Calls.Load() != 0 || c.Timed() != 0 || c.Took() != 0 {
+	if c.SinceReset().Calls.Load() != 0 || c.SinceReset().Timed() != 0 || c.SinceReset().Took() != 0 {
 		t.Error("Reset left something")
 	}
 }

@@ -3,9 +3,11 @@ package resp
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
@@ -224,6 +226,42 @@ func TestRulesChooseDatabases(t *testing.T) {
 	for _, line := range []string{"GET @db3:k", "SORT g BY @db3:*", "GEORADIUS g 1 1 1 km STORE @db3:k", "RR.LOCK @db3:k 10", "RR.FENCED l 1 SET @db3:k v"} {
 		c.wantPrefix(line, "-NOPERM")
 	}
+}
+
+func TestATenantIsToldItsOwnRemovals(t *testing.T) {
+	forEachTenancy(t, func(x tenancy) {
+		changeAndWait(x.T, x.node, op.SetRule{Rule: rule.Rule{Prefix: string(database.Prefix(x.db)), Evict: "lru", MaxBytes: 1 << 20}})
+		site := x.connect()
+		// Expiry and the end of a loan happen in the background.
+		await := func(do func(string) string, expired int, evicted func() int) {
+			x.Helper()
+			for begun := time.Now(); ; {
+				want := fmt.Sprintf("expired_keys:%d\r\nevicted_keys:%d\r\n", expired, evicted())
+				info := do("INFO stats")
+				if strings.Contains(info, want) {
+					return
+				}
+				if time.Since(begun) > time.Minute {
+					x.Fatalf("got %q, want %q", info, want)
+				}
+			}
+		}
+		none := func() int { return 0 }
+		site.want("SET brief v PX 1", "+OK")
+		x.admin.want("SELECT 9", "+OK")
+		x.admin.want("SET brief v PX 1", "+OK")
+		await(x.admin.do, 2, none)
+		for i := range 40 {
+			site.want(fmt.Sprint("SET k", i, " ", strings.Repeat("x", 60_000)), "+OK")
+		}
+		await(site.do, 1, func() int {
+			left, _ := strconv.Atoi(site.do("DBSIZE")[1:])
+			return max(40-left, 1)
+		})
+		site.want("FLUSHDB", "+OK")
+		x.admin.want("CONFIG RESETSTAT", "+OK")
+		await(site.do, 0, none)
+	})
 }
 
 func TestATenantIsToldItsOwnPolicyAndLimit(t *testing.T) {

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -39,10 +40,13 @@ func TestHighDatabasesKeepTheirKeysApart(t *testing.T) {
 		{"SELECT 1023", "+OK"}, {"SCAN 0 COUNT 1000", "[0 [list]]"}, {"BLPOP list 0", "[list a]"},
 		{"SET " + strings.Repeat("k", op.MaxLongKey) + " v", "+OK"},
 		{"SELECT 0", "+OK"}, {"KEYS *", "[@db16:k]"}, {"FLUSHDB", "+OK"}, {"SELECT 16", "+OK"}, {"GET k", "v"}, {"FLUSHDB", "+OK"},
-		{"INFO keyspace", "# Keyspace\r\ndb160:keys=1,expires=1,avg_ttl=0\r\ndb1023:keys=1,expires=0,avg_ttl=0\r\n"},
+		{"INFO keyspace", "# Keyspace\r\ndb160:keys=1,expires=1,avg_ttl=TTL\r\ndb1023:keys=1,expires=0,avg_ttl=0\r\n"},
 		{"FLUSHALL", "+OK"}, {"INFO keyspace", "# Keyspace\r\n"},
 	} {
-		c.want(step[0], step[1])
+		got := regexp.MustCompile(`avg_ttl=[1-9]\d{5,6}\b`).ReplaceAllString(c.do(step[0]), "avg_ttl=TTL")
+		if got != step[1] {
+			t.Fatalf("%.100s: %q, want %q", step[0], got, step[1])
+		}
 	}
 	tracking := tracker(t, addr, "")
 	tracking.want("SELECT 16", "+OK")

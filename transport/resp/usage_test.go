@@ -14,7 +14,7 @@ func TestInfoCounts(t *testing.T) {
 	for name, look := range map[string]func(op.Lookup) bool{"served": nil, "looked up": func(op.Lookup) bool { return true }} {
 		node := newTestNode(t)
 		node.look = look
-		_, addr := startServer(t, ServerConfig{Node: node})
+		server, addr := startServer(t, ServerConfig{Node: node})
 		gone, c := dial(t, addr), dial(t, addr)
 		c.want("SET k v", "+OK")
 		gone.want("GET k", "v")
@@ -39,6 +39,11 @@ func TestInfoCounts(t *testing.T) {
 		c.want("CONFIG RESETSTAT", "+OK")
 		if info := c.do("INFO all"); !strings.Contains(info, "keyspace_hits:0\r\n") || strings.Contains(info, "cmdstat_get") {
 			t.Errorf("%s: after CONFIG RESETSTAT:\n%s", name, info)
+		}
+		for command, counts := range server.Usage {
+			if calls := counts.Calls.Load(); command == "get" && calls != 3 {
+				t.Errorf("%s: the metrics have %d calls of GET after the reset, want 3", name, calls)
+			}
 		}
 		if info := c.do("INFO"); strings.Contains(info, "cmdstat") || !strings.Contains(info, "# Errorstats") {
 			t.Errorf("%s: INFO without arguments:\n%s", name, info)

@@ -59,6 +59,7 @@ type size struct {
 type Traffic struct {
 	Hits, Misses striped.Counter
 	Evicted      atomic.Uint64
+	Expired      atomic.Uint64
 }
 
 type collectionID struct{ slot, id uint64 }

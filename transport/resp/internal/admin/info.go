@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/transport/resp/internal/stats"
 	"github.com/ringraft/ringraft/transport/resp/internal/topology"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/resp/script"
@@ -201,15 +202,7 @@ func infoPersistence(c *Client) ([]string, error) {
 }
 
 func infoStats(c *Client) ([]string, error) {
-	here, err := c.replicasHere()
-	if err != nil {
-		return nil, err
-	}
-	var evicted, expired uint64
-	for _, r := range here {
-		evicted += r.Evicted
-		expired += r.Expired
-	}
+	removed := c.removals()
 	counters := c.Server.Stats
 	rates := counters.Rates()
 	return []string{
@@ -223,7 +216,7 @@ func infoStats(c *Client) ([]string, error) {
 		fmt.Sprintf("rejected_connections:%d", counters.Rejected.Load()),
 		fmt.Sprintf("evicted_clients:%d", counters.EvictedClients.Load()),
 		"total_forks:0", "latest_fork_usec:0",
-		fmt.Sprintf("expired_keys:%d", expired), fmt.Sprintf("evicted_keys:%d", evicted),
+		fmt.Sprintf("expired_keys:%d", removed.Expired), fmt.Sprintf("evicted_keys:%d", removed.Evicted),
 		fmt.Sprintf("keyspace_hits:%d", counters.Hits()), fmt.Sprintf("keyspace_misses:%d", counters.Misses()),
 		fmt.Sprintf("total_error_replies:%d", c.Server.Stats.Errors.Total.Load()),
 		fmt.Sprintf("pubsub_channels:%d", c.Server.Broker.Size(pubsub.ChannelTopic)), fmt.Sprintf("pubsub_patterns:%d", c.Server.Broker.Size(pubsub.PatternTopic)),
@@ -233,7 +226,7 @@ func infoStats(c *Client) ([]string, error) {
 
 func (s *Server) commandsProcessed() (total int64) {
 	for _, cmd := range s.Catalog.Sorted {
-		total += cmd.Usage.Calls.Load()
+		total += cmd.Usage.CallsSinceReset()
 	}
 	return total
 }
@@ -241,6 +234,7 @@ func (s *Server) commandsProcessed() (total int64) {
 // SampleStats feeds the rates and the peak of memory. statuses has that of this node.
 func (s *Server) SampleStats(statuses []op.NodeStatus) {
 	s.Stats.Sample(s.commandsProcessed())
+	s.Stats.Removals.Total(stats.WholeNode, s.readRemovals) // a replica may leave before the next INFO
 	var used int64
 	for _, node := range statuses {
 		for _, r := range node.Replicas {
@@ -256,7 +250,7 @@ func (s *Server) SampleStats(statuses []op.NodeStatus) {
 func infoCommands(c *Client) ([]string, error) {
 	var lines []string
 	for _, cmd := range c.Server.Catalog.Sorted {
-		u := cmd.Usage
+		u := cmd.Usage.SinceReset()
 		calls, rejected, micros := u.Calls.Load(), u.Rejected.Load(), u.Took().Microseconds()
 		if calls+rejected > 0 {
 			lines = append(lines, fmt.Sprintf("cmdstat_%s:calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
@@ -269,7 +263,7 @@ func infoCommands(c *Client) ([]string, error) {
 func infoLatencies(c *Client) ([]string, error) {
 	var lines []string
 	for _, cmd := range c.Server.Catalog.Sorted {
-		if u := cmd.Usage; u.Timed() > 0 {
+		if u := cmd.Usage.SinceReset(); u.Timed() > 0 {
 			lines = append(lines, fmt.Sprintf("latency_percentiles_usec_%s:p50=%d.000,p99=%d.000,p99.9=%d.000",
 				cmd.Name, u.Percentile(50), u.Percentile(99), u.Percentile(99.9)))
 		}
@@ -277,9 +271,10 @@ func infoLatencies(c *Client) ([]string, error) {
 	return lines, nil
 }
 
-// resetStats is CONFIG RESETSTAT. It does not reset the counts of the replicas.
+// resetStats is CONFIG RESETSTAT.
 func (s *Server) resetStats() {
 	s.Stats.Reset()
+	s.resetRemovals()
 	for _, cmd := range s.Catalog.Sorted {
 		cmd.Usage.Reset()
 	}
@@ -307,7 +302,8 @@ func infoKeyspace(c *Client) ([]string, error) {
 			continue
 		}
 		n := counts.Databases[db]
-		lines = append(lines, fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=0", db, n.Keys, n.Expiring))
+		ttl := max(n.MeanDeadline-c.Server.Cluster.Now().UnixMilli(), 0)
+		lines = append(lines, fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=%d", db, n.Keys, n.Expiring, ttl))
 	}
 	return lines, nil
 }

@@ -49,8 +49,17 @@ type Counts struct {
 func (c *Counts) add(db int, count op.KeyCount) {
 	if count.Keys > 0 && c.first <= db && db <= c.last {
 		sum := c.Databases[db]
-		c.Databases[db] = op.KeyCount{Keys: sum.Keys + count.Keys, Expiring: sum.Expiring + count.Expiring}
+		c.Databases[db] = op.KeyCount{Keys: sum.Keys + count.Keys, Expiring: sum.Expiring + count.Expiring, MeanDeadline: meanDeadline(sum, count)}
 	}
+}
+
+// meanDeadline returns that of both counts together. Release 1.4 and older ones report none.
+func meanDeadline(a, b op.KeyCount) int64 {
+	if a.MeanDeadline == 0 || b.MeanDeadline == 0 || b.Expiring == 0 {
+		return cmp.Or(a.MeanDeadline, b.MeanDeadline)
+	}
+	weight := float64(b.Expiring) / float64(a.Expiring+b.Expiring)
+	return a.MeanDeadline + int64(weight*float64(b.MeanDeadline-a.MeanDeadline))
 }
 
 func (c *Counts) addAll(group []op.DatabaseCount) {
