@@ -159,7 +159,7 @@ demo-jobs:
 	@command -v npm >/dev/null || { echo "npm is missing: install Node.js 20 or later"; exit 1; }
 	@cd integration/redisclients && go test -count=1 -timeout 0 -run '^TestNoJobIsLost$$' -jobs $(JOBS) -kills 10 -wait
 
-# bench measures clusters of three nodes on this machine, and prints Markdown tables. docs/reference/benchmarks.md explains the rows and options.
+# bench measures clusters of three nodes on this machine, and prints Markdown tables. bench/README.md explains the rows and options.
 ROWS ?= commands,reads,production,mixed,distance,overload,goclient,bullmq,memory,growth,restart,failover
 RUNS ?= 3
 TIME ?= 4s
@@ -173,19 +173,18 @@ bench: build bench-build
 	@$(MEASURE) -systems ringraft,standalone -out "$(or $(OUT),bench-out/bench.json)"
 
 # bench-micro runs the micro-benchmarks of codec, memory, state machine and batcher, COUNT
-# times, and compares them with docs/baselines. Those are of one machine: to compare two
-# commits on another, make the baselines there at the first, by BASELINE=1. PACKAGES="op lru"
+# times, and compares them with the last run with BASELINE=1, if there is one. PACKAGES="op lru"
 # runs only these, BENCH=Apply only what matches. Benchmarks of seconds are left out.
 PACKAGES ?= op lru raftfsm shard shard/internal/batch
 BENCH ?= .
 COUNT ?= 10
 SLOW_BENCH = FiveMillion|BesideSnapshot
 bench-micro:
-	@mkdir -p bench-out docs/baselines
+	@mkdir -p bench-out/baselines
 	@set -e; for pkg in $(PACKAGES); do \
-		out=$(if $(BASELINE),docs/baselines,bench-out)/$${pkg##*/}.txt; \
+		out=$(if $(BASELINE),bench-out/baselines,bench-out)/$${pkg##*/}.txt; \
 		go test -run '^$$' -bench '$(BENCH)' -skip '$(SLOW_BENCH)' -benchtime 100ms -count $(COUNT) ./$$pkg >$$out; \
-		$(if $(BASELINE),echo "$$out",go run $(BENCHSTAT) docs/baselines/$${pkg##*/}.txt $$out); \
+		$(if $(BASELINE),echo "$$out",go run $(BENCHSTAT) $$(find bench-out/baselines -name $${pkg##*/}.txt) $$out); \
 	done
 
 # bench-peers is bench with Redis, Valkey, etcd and NATS in turn. It installs or builds them into bin.
@@ -200,7 +199,7 @@ bench-front: TIME = 1s
 bench-front: OUT = bench-out/front.json
 bench-front: bench-peers
 
-# bench-tests runs the tests that measure, see docs/reference/benchmarks.md. They compare with the server REDIS. It takes about half an hour.
+# bench-tests runs the tests that measure, see bench/README.md. They compare with the server REDIS. It takes about half an hour.
 REDIS ?= $(or $(RINGRAFT_ORACLE),$(shell command -v redis-server))
 MEASURING = test -count=1 -v -timeout 0
 bench-tests:

@@ -31,7 +31,7 @@
 // key has a {tag}, only the tag is hashed: "{u7}/name" and "{u7}/cart" are always in one group.
 // Groups can be split, so only keys with the same tag are sure to share a group.
 //
-// A key has 1 to 4,096 bytes. A value has up to 16 MiB, or what the setting max-value-bytes allows. A record is a
+// A key has 1 byte to 32 KiB. A value has up to 16 MiB, or what the setting max-value-bytes allows. A record is a
 // key with its value. When memory is full, the cluster evicts records that are not [Protected], see [Client.SetRule]. By default it keeps
 // collections. It never evicts locks, reservations, or the records of [Client.Begin] and [Client.Once].
 //
@@ -122,5 +122,5 @@
 // # Stability
 //
 // Some functions take or return types of the packages op, placement, collection or caller. They
-// are for Ringraft's own tools, and can change in any release.
+// are for Ringraft's own tools. Like all exported names, they stay compatible in later releases.
 package client

@@ -74,7 +74,7 @@ func chart(bars []bar, cores int) string {
 	line(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="system-ui, sans-serif" font-size="14">`, plotWidth, height)
 	b.WriteString(plotStyle)
 	line(`<rect class="page" width="%d" height="%d" rx="6"/>`, plotWidth, height)
-	line(`<text class="text" x="16" y="28" font-size="17" font-weight="600">Throughput relative to Redis: <tspan class="bar">standalone mode</tspan>, <tspan class="note">cluster mode</tspan></text>`)
+	line(`<text class="text" x="16" y="28" font-size="17" font-weight="600">Throughput relative to Redis: <tspan class="bar">standalone mode</tspan>, <tspan class="note">four groups</tspan></text>`)
 	line(`<text class="note" x="16" y="50" font-size="13">Three servers each, on %d shared cores. Both sync every write. Only Ringraft waits for a replica.</text>`, cores)
 	for i, bar := range bars {
 		y := plotTop + plotLine*i

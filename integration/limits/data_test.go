@@ -39,7 +39,7 @@ func dataProbes() map[string][]probe {
 			return c.expect(1, "SINTERCARD", repeated([]any{n / mib}, n/mib, key)...)
 		}}},
 		"duration of a command, transaction or script": {{cost: vast, check: outlast(8000)}},
-		"duration of a long one":                       {{cost: vast, check: outlast(50_000)}},
+		"duration of a long command":                   {{cost: vast, check: outlast(50_000)}},
 		"one input of a union, intersection, difference or `SORT`": {{cost: huge, forms: allForms, overhead: mib, try: func(c *session, n int) error {
 			c.fillList(n, mib)
 			return c.try("SORT", key, "ALPHA", "LIMIT", 0, 1)

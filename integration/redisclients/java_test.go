@@ -10,7 +10,7 @@ import (
 )
 
 // The programs in testdata/java run with two profiles of their pom.xml. A client's name is LIBRARY-PROFILE-OPTIONS, where the options
-// are "defaults" or "documented". docs/reference/java.md has the results.
+// are "defaults" or "documented". docs/reference/libraries.md has the results.
 
 var (
 	currentJava = newJavaProfile("current")

@@ -137,14 +137,14 @@ func TestDocumentedOptionsAreTested(t *testing.T) {
 	t.Parallel()
 	squeeze := func(text []byte) string { return strings.Join(strings.Fields(string(text)), " ") }
 	tested := squeeze(readFile(t, "sentinel_clients_test.go"))
-	for _, name := range []string{"sentinel.py", "celery_sentinel.py", "recovery_django.py", "npm/sentinel-options.js"} {
+	for _, name := range []string{"sentinel.py", "celery_sentinel.py", "recovery_django.py", "recovery_rq.py", "npm/sentinel-options.js"} {
 		tested += squeeze(readFile(t, "testdata", "libraries", name))
 	}
 	javaFiles, _ := filepath.Glob("testdata/java/*/*.*") // the pattern is valid
 	for _, name := range javaFiles {
 		tested += squeeze(readFile(t, name))
 	}
-	pages := append(readFile(t, "../../docs/clients.md"), readFile(t, "../../docs/reference/java.md")...)
+	pages := append(readFile(t, "../../docs/clients.md"), readFile(t, "../../docs/reference/libraries.md")...)
 	examples := regexp.MustCompile("(?s)```(?:go|js|python|java|properties)\n(.*?)```").FindAllSubmatch(pages, -1)
 	if len(examples) < 16 {
 		t.Errorf("%d examples, want at least 16", len(examples))
