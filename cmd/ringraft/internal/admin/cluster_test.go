@@ -2,6 +2,7 @@ package admin
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -278,4 +279,23 @@ func TestReplicasBeyondTheNodesWarnAndCanBeTakenBack(t *testing.T) {
 	shell := clitest.NewDirectShell(t)
 	shell.Run(t, "cluster", "config", "set", "replicas", "5").Check(t, 0, "", "nodes for only 1 of 5 replicas")
 	shell.Run(t, "cluster", "config", "set", "replicas", "1").Check(t, 0, "", "only one copy")
+}
+
+func TestMoreReplicasEvictOnlyAfterAConfirmation(t *testing.T) {
+	t.Parallel()
+	shell := clitest.NewShellOf(t, 3)
+	set := func(args ...string) clitest.Outcome {
+		return shell.Run(t, append([]string{"cluster", "config", "set"}, args...)...)
+	}
+	set("replicas", "1").Check(t, 0, "", "only one copy")
+	if o := shell.Run(t, "cluster", "watch", "--until-settled"); o.Code != 0 {
+		t.Fatalf("%+v", o)
+	}
+	set("maxmemory", "8MiB").Check(t, 0, "", "")
+	for i := range 40 {
+		shell.Put(t, strings.Repeat("x", 250_000), fmt.Sprint("key", i), "-")
+	}
+	set("replicas", "3").Check(t, console.ExitUsage, "", `"3 evict" to lose about`)
+	set("replicas", "3", "--confirm", "yes").Check(t, console.ExitUsage, "", "nothing was changed")
+	set("replicas", "3", "--confirm", "evict").Check(t, 0, "", "the nodes hold 8.0 MiB. They would evict about")
 }
