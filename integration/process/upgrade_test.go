@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -39,7 +40,7 @@ const (
 )
 
 // TestRollingUpgradeAndBack brings a cluster from the program of the commit before, and from that of each release, to this one, node
-// by node, and back, while all workloads run. Each program starts from what the other one has
+// by node, and back, while all workloads run on a full cache. Each program starts from what the other one has
 // written: log, snapshot and cluster map.
 func TestRollingUpgradeAndBack(t *testing.T) {
 	short.Skip(t)
@@ -53,6 +54,7 @@ func TestRollingUpgradeAndBack(t *testing.T) {
 }
 
 func rollAndBack(t *testing.T, before string) {
+	current := livecluster.Program(t) // built before the workloads begin to displace keys
 	c := livecluster.New(t, 3, "--groups", "3")
 	for _, node := range c.Nodes {
 		node.Program = before
@@ -63,6 +65,7 @@ func rollAndBack(t *testing.T, before string) {
 	if level := c.ClusterMap().FeatureLevel; level > op.NewestFeatures {
 		t.Skipf("this is no upgrade: the earlier program forms a cluster at feature level %d, and this one knows levels up to %d", level, op.NewestFeatures)
 	}
+	cache := fillCache(c)
 	n := newLiveNemesis(c)
 	loads := workload.All()
 	stop := sync.OnceFunc(n.begin(loads, client.Config{}))
@@ -76,7 +79,7 @@ func rollAndBack(t *testing.T, before string) {
 	}
 	stopRedis := journal.Begin(1, 4, 40*time.Millisecond, dial)
 	defer stopRedis()
-	for _, program := range []string{livecluster.Program(t), before} {
+	for _, program := range []string{current, before} {
 		for _, node := range c.Nodes {
 			n.awaitOperations(200)
 			renewSnapshot(node)
@@ -84,6 +87,7 @@ func rollAndBack(t *testing.T, before string) {
 			node.Program = program
 			node.Start()
 			waitCaughtUpUnderLoad(c)
+			cache.evictOnEveryReplica()
 		}
 	}
 	n.awaitOperations(200)
@@ -92,6 +96,73 @@ func rollAndBack(t *testing.T, before string) {
 	n.judge(loads)
 	journal.Check(redisconn.Dial(t, c.Nodes[0].RESP))
 	t.Log(n.tally)
+}
+
+// fullCache keeps all groups at their limit. It replaces only a small part of its first keys, so the younger keys of workloads stay.
+type fullCache struct {
+	cluster *livecluster.Cluster
+	keys    int
+}
+
+func fillCache(c *livecluster.Cluster) *fullCache {
+	if err := c.Client.SetConfig(c.T.Context(), "max-bytes", "4MiB"); err != nil {
+		c.T.Fatal(err)
+	}
+	cache := &fullCache{cluster: c}
+	cache.add(250)
+	suite.Eventually(c.T, "all groups are full", func() error { return cache.checkEvictedSince(nil) })
+	return cache
+}
+
+func (f *fullCache) add(keys int) {
+	for range keys {
+		f.keys++
+		f.cluster.Set(fmt.Sprint("filler", f.keys), strings.Repeat("v", 64<<10))
+	}
+}
+
+func (f *fullCache) evictOnEveryReplica() {
+	var before map[string]uint64
+	suite.Eventually(f.cluster.T, "the nodes report their evictions", func() (err error) {
+		before, err = f.evictions()
+		return err
+	})
+	m := f.cluster.ClusterMap()
+	for _, group := range m.Groups {
+		for added := 0; added < 3; {
+			f.keys++
+			key := fmt.Sprint("filler", f.keys)
+			if m.GroupOf(m.SlotOf([]byte(key))) == group.ID {
+				f.cluster.Set(key, strings.Repeat("v", 64<<10))
+				added++
+			}
+		}
+	}
+	suite.Eventually(f.cluster.T, "every replica evicts", func() error { return f.checkEvictedSince(before) })
+}
+
+// evictions returns the count of each replica of a data group.
+func (f *fullCache) evictions() (map[string]uint64, error) {
+	nodes, err := f.cluster.Status()
+	counts := map[string]uint64{}
+	for _, n := range nodes {
+		for _, r := range n.Replicas {
+			if r.Group != 0 {
+				counts[fmt.Sprint("group ", r.Group, " on ", n.Node)] = r.Evicted
+			}
+		}
+	}
+	return counts, errors.Join(err, nearlyCaughtUp(nodes))
+}
+
+func (f *fullCache) checkEvictedSince(before map[string]uint64) error {
+	now, err := f.evictions()
+	for replica, count := range now {
+		if count == before[replica] {
+			return fmt.Errorf("%s still has %d evictions", replica, count)
+		}
+	}
+	return err
 }
 
 // TestUpgradeFromBeforeLevelsStopsAllNodes: a node that is updated alone says what to do. With all nodes updated, nothing is lost.
