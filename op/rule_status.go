@@ -79,6 +79,8 @@ type RuleReport struct {
 	// Loans has the borrowed part of each quota that has one, by prefix. Kept has the bytes of these prefixes that are never evicted.
 	Loans map[string]int64 `codec:"loans,omitempty"`
 	Kept  map[string]int64 `codec:"kept,omitempty"`
+	// Forecast is a leader's part of "ringraft forecast", in an internal format.
+	Forecast []byte `codec:"forecast,omitempty" json:"-"`
 }
 
 // All returns the rules. r may be nil.

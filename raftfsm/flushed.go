@@ -51,6 +51,7 @@ func (f *flushedRecords) inSlot(slot uint16) int {
 func (rs *records) flushClass(class int) {
 	f := rs.flushed
 	f.Stamps[class] = rs.cache.Stamp()
+	rs.sampler.Flush(class, rs.time)
 	if class == flushmark.MediaClass {
 		for slot := range rs.fronts.media.used {
 			f.media.add(slot, rs.fronts.media.of(slot)-f.media.of(slot))

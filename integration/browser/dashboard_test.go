@@ -23,7 +23,7 @@ func TestTheDashboard(t *testing.T) {
 		run  func(*page, *cluster)
 	}{
 		{"key list", listKeys}, {"strings", editStrings}, {"collections", editCollections}, {"queues", pauseQueue},
-		{"overview", readOverview}, {"consumer groups", readGroups}, {"cluster", loseNodes},
+		{"overview", readOverview}, {"forecast", readForecast}, {"consumer groups", readGroups}, {"cluster", loseNodes},
 	} {
 		if !t.Run(step.name, func(t *testing.T) { p.t = t; step.run(p, c) }) {
 			return
@@ -42,6 +42,15 @@ func seed(t *testing.T, c *cluster) {
 	c.call(t, "queue", "push", "mail", "user 7", "--id", "welcome-7", "--attempts", "1")
 	c.call(t, "queue", "work", "mail", "--until-empty", "--", "false")
 	c.call(t, "outbox", "emit", "orders", "order:7", "paid")
+}
+
+func readForecast(p *page, c *cluster) {
+	p.press("header", "Overview")
+	p.sees("#forecast-state", "No forecast: too few samples")
+	c.say(p.t, "MGET"+strings.Repeat(" user:001 user:002 user:003 user:none", 400))
+	p.sees("#forecasts", "user: 75% 75% 75% 75%")
+	p.sees("#forecast-chart", "expected")
+	p.look("forecast")
 }
 
 func listKeys(p *page, _ *cluster) {

@@ -1,4 +1,4 @@
-// Package census checks that a sum over the statuses of nodes covers all groups.
+// Package census checks that a sum over the statuses of nodes covers all groups, and sums up their forecasts.
 package census
 
 import (

@@ -72,6 +72,7 @@ type Facts struct {
 	NamedSeries       bool `since:"59"` // a series can begin with the names of its keyspace events
 	LenientLocks      bool `since:"60"` // the switch LenientLocks
 	ReplacedValues    bool `since:"60"` // the meta group remembers the former values of settings and users
+	Forecasts         bool `since:"60"` // followers send sampled reads to their leader
 	OwnEviction       bool `since:"60"` // the operation EvictOwn
 	NoTouch           bool `since:"60"` // a request can say that its read is no use
 	Loans             bool `since:"60"` // all groups lend each other memory and quotas

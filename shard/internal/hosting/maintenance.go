@@ -14,6 +14,8 @@ const (
 	// between comparisons of digests: about a second, and two.
 	balanceTicks = 7
 	auditTicks   = 13
+	// samplingTicks is the period of the forecast's steps.
+	samplingTicks = 4
 )
 
 // Maintenance is a node's periodic work.
@@ -58,6 +60,9 @@ func (mt *Maintenance) Run() {
 				r.Handover.CheckLeader()
 				r.members.Check()
 				r.duties.WarnOfEvictions()
+			}
+			if tick%samplingTicks == 0 {
+				r.Sampling.Step()
 			}
 			if tick%auditTicks == 0 {
 				r.Auditor.Check()

@@ -29,6 +29,7 @@ const (
 	Verifiers     Kind = 50 // a login.Message → a login.Entry for each verifier that the sender may lack
 	Epoch         Kind = 51 // nothing → the epoch of the cluster map
 	Divide        Kind = 57 // for the meta leader: the usage of a group has changed. Nothing → whether this node leads
+	Samples       Kind = 58 // for a group's leader: a sampling.Report → sampling.Rates
 	Timed         Kind = 60 // the body of another call, its kind, and the cluster time by which it must arrive → its answer
 
 	// These and Confirm consist of claims: a group and a term each. The number of the sender's quiet

@@ -19,5 +19,5 @@ func Commands(con *console.Console) []*cli.Command {
 
 // MonitorCommands returns the commands that monitor a cluster.
 func MonitorCommands(con *console.Console) []*cli.Command {
-	return []*cli.Command{topCommand(con), hotKeysCommand(con), doctorCommand(con)}
+	return []*cli.Command{topCommand(con), hotKeysCommand(con), forecastCommand(con), doctorCommand(con)}
 }

@@ -268,7 +268,11 @@ func TestStatusShowsMemoryAndEvictions(t *testing.T) {
 		replicas := []op.ReplicaStatus{{Group: 1, Applied: 9, Bytes: c.used, EvictedPersistent: c.evicted}}
 		var out strings.Builder
 		err = writeStatus(&out, NewStatusDocument(m.WithLimits(), []op.NodeStatus{{Node: "n1", Replicas: replicas}, {Node: "n2", Replicas: replicas}}))
-		if err != nil || !strings.Contains(out.String(), want+"\n\n") {
+		next := "\n\n"
+		if strings.Contains(want, evicting) {
+			next = "\nnote: no forecast for more memory"
+		}
+		if err != nil || !strings.Contains(out.String(), want+next) {
 			t.Errorf("%s%v\nwant %s", &out, err, want)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/census"
+	"github.com/ringraft/ringraft/internal/forecast"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/archivehealth"
@@ -26,11 +28,13 @@ func doctorCommand(con *console.Console) *cli.Command {
 		Description: `Prints findings, the worst first, each with what to do. With -o json, the report has the state of
 all nodes, the settings and the last events, too. It has no keys, no values and no secrets, so it
 is safe to share. With an archive, it also shows the age of the newest restore point.
+If keys are evicted, it shows the hit rate to expect with more memory.
 In a sharded cluster, it counts forwarded requests and transactions over several groups.
 With ten or more nodes, similar findings share a line, unless you pass --all.
 
 JSON: {"findings":[...],"version","time","status":{...},"nodes":[...],"settings":{...},"events":[...]}
 and "traffic":{"requests","forwarded","cross_group_transactions"}
+If keys are evicted also: "forecast":{"points":[...],"reason","samples","evicted_age"}
 With an archive also: "archive":{"location","newest","age_ms","warnings":[...]}
 
 Examples:
@@ -52,7 +56,8 @@ type report struct {
 	Events   []placement.Event `json:"events"`
 	Traffic  traffic           `json:"traffic"`
 
-	Archive *archivehealth.Summary `json:"archive,omitempty"`
+	Archive  *archivehealth.Summary `json:"archive,omitempty"`
+	Forecast *forecast.Curve        `json:"forecast,omitempty"`
 }
 
 func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
@@ -75,12 +80,19 @@ func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	return cmd.Print(r.text())
 }
 
-// diagnose derives Findings, Traffic and Archive from Status and Nodes.
+// diagnose derives Findings, Traffic, Archive and Forecast from Status and Nodes.
 func (r *report) diagnose(m placement.Map) {
 	r.Findings = slices.Clone(r.Status.Problems)
 	r.Archive = archivehealth.Summarize(r.Nodes)
+	if slices.ContainsFunc(r.Nodes, hasEvicted) {
+		r.Forecast = new(census.NewForecast(m, r.Nodes).Curve)
+	}
 	r.Traffic = newTraffic(m, r.Nodes)
 	r.Findings = slices.Concat(r.Findings, findings(m, r.Nodes), r.Traffic.findings(m), r.Traffic.idleNodes(m, r.Status), smallRanges(r.Nodes))
+}
+
+func hasEvicted(n op.NodeStatus) bool {
+	return slices.ContainsFunc(n.Replicas, func(r op.ReplicaStatus) bool { return r.Evicted > 0 })
 }
 
 // overview is text for a large cluster.
@@ -98,6 +110,9 @@ func (r *report) text() string {
 	text := "nothing to improve"
 	if len(r.Findings) > 0 {
 		text = "- " + strings.Join(r.Findings, "\n- ")
+	}
+	if r.Forecast != nil {
+		text += "\n" + forecastSummary(*r.Forecast)
 	}
 	if r.Traffic.sharded && r.Traffic.Forwarded+r.Traffic.Spanning > 0 {
 		text += "\n" + r.Traffic.String()

@@ -193,16 +193,20 @@ func listRules(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	return census.Check(m, nodes)
 }
 
-func ruleRow(s rule.Status) string {
-	prefix, quota, flush := console.Escape(s.Prefix), "-", "yes"
-	switch db, name := database.Split([]byte(s.Prefix)); {
-	case s.Default:
-		prefix = "(no rule)"
-	case s.Prefix == "":
-		prefix = "(database 0)"
+func ruleName(prefix string, isDefault bool) string {
+	switch db, name := database.Split([]byte(prefix)); {
+	case isDefault:
+		return "(no rule)"
+	case prefix == "":
+		return "(database 0)"
 	case db >= database.LowCount:
-		prefix = fmt.Sprintf("(database %d)%s", db, console.Escape(string(name)))
+		return fmt.Sprintf("(database %d)%s", db, console.Escape(string(name)))
 	}
+	return console.Escape(prefix)
+}
+
+func ruleRow(s rule.Status) string {
+	prefix, quota, flush := ruleName(s.Prefix, s.Default), "-", "yes"
 	if s.MaxBytes != 0 {
 		quota = bytesize.Format(s.MaxBytes)
 	}

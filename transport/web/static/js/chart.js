@@ -1,4 +1,5 @@
 // A chart over time, drawn by uPlot. Its legend shows the values under the pointer, or else the newest ones.
+// With formatX, it is a curve through a few marked points instead.
 
 import { $, make, say, update } from "./dom.js";
 import { clock } from "./format.js";
@@ -16,6 +17,11 @@ const powersOfTen = Array.from({ length: 14 }, (_, i) => 10 ** (i - 1));
 const logScale = { distr: 3, range: (_plot, lowest, highest) => [10 ** Math.floor(Math.log10(lowest || 10)), 10 ** Math.floor(Math.log10(highest || 100) + 1)] };
 /** @type {Plot.Axis} */
 const logAxis = { splits: (_plot, _axis, min, max) => powersOfTen.filter((n) => min <= n && n <= max), filter: (_plot, splits) => splits };
+
+/** @type {Plot.Scale} */
+const curveScale = { time: false, distr: 3, log: 2, range: (_plot, lowest, highest) => [lowest, highest] };
+/** @param {(x: number) => string} format @returns {Plot.Axis} */
+const curveAxis = (format) => ({ incrs: powersOfTen, splits: (plot) => [...plot.data[0]], filter: (_plot, splits) => splits, values: (_plot, splits) => splits.map(format) });
 
 /** Returns the CSS variable with the colour of a line or node. @param {number} i */
 export const colorOf = (i) => `--color-${i % 8}`;
@@ -43,7 +49,10 @@ export class Chart {
   #plot;
   #axis;
 
-  /** @param {string} id of a figure @param {{format: (value: number) => string, max?: number, steps?: number[], logarithmic?: boolean}} axis */
+  /**
+   * @param {string} id of a figure
+   * @param {{format: (value: number) => string, max?: number, steps?: number[], logarithmic?: boolean, formatX?: (x: number) => string}} axis
+   */
   constructor(id, axis) {
     this.#axis = axis;
     $(id).firstElementChild?.append(this.#time);
@@ -67,23 +76,23 @@ export class Chart {
 
   /** @returns {Plot.Options} */
   #options() {
-    const { format, max, steps, logarithmic } = this.#axis;
+    const { format, max, steps, logarithmic, formatX } = this.#axis;
     const axis = { stroke: resolve("--quiet"), font: "11px system-ui, sans-serif", grid: { stroke: resolve("--line"), width: 1 }, ticks: { show: false } };
     return {
       width: this.#canvas.clientWidth, height, ms: 1, padding: [10, 24, 0, 0],
       legend: { show: false },
-      cursor: { y: false, drag: { x: false, y: false }, sync: { key: "time" } },
+      cursor: { y: false, drag: { x: false, y: false }, ...(!formatX && { sync: { key: "time" } }) },
       scales: {
-        x: { range: (plot) => { const last = plot.data[0][plot.data[0].length - 1] ?? Date.now(); return [Math.min(plot.data[0][0] ?? last, last - 60000), last]; } },
+        x: formatX ? curveScale : { range: (plot) => { const last = plot.data[0][plot.data[0].length - 1] ?? Date.now(); return [Math.min(plot.data[0][0] ?? last, last - 60000), last]; } },
         y: logarithmic ? logScale : { range: (_plot, _lowest, highest) => [0, max ?? Math.max(1, 1.08 * highest)] },
       },
       axes: [
-        { ...axis, size: 28, gap: 8, space: 64, incrs: timeSteps, values: (_plot, times, _axis, _space, step) => times.map((t) => clock(t).slice(0, step < 60000 ? 8 : 5)) },
+        { ...axis, size: 28, gap: 8, space: 64, incrs: timeSteps, values: (_plot, times, _axis, _space, step) => times.map((t) => clock(t).slice(0, step < 60000 ? 8 : 5)), ...(formatX && curveAxis(formatX)) },
         { ...axis, size: 62, space: 26, values: (_plot, values) => values.map(format), ...(steps && { incrs: steps }), ...(logarithmic && logAxis) },
       ],
       series: [{}, ...this.#lines.map((line, i) => ({
         stroke: resolve(colorOfLine(line, i)), width: 1.5, dash: line.limit ? [5, 4] : [],
-        points: { show: false, size: 4, filter: () => isolated(this.#lines[i].values) },
+        points: formatX ? { show: true, size: 7 } : { show: false, size: 4, filter: () => isolated(this.#lines[i].values) },
       }))],
       hooks: { setCursor: [(plot) => this.#drawLegend(plot)], draw: [(plot) => this.#drawLegend(plot)] },
     };
@@ -92,7 +101,8 @@ export class Chart {
   /** @param {Plot} plot */
   #drawLegend(plot) {
     const at = plot.cursor.idx ?? plot.data[0].length - 1;
-    say(this.#time, plot.cursor.idx == null || !plot.data[0][at] ? "" : clock(plot.data[0][at]));
+    const time = plot.cursor.idx == null || !plot.data[0][at] ? "" : clock(plot.data[0][at]);
+    say(this.#time, this.#axis.formatX?.(plot.data[0][at]) ?? time);
     update(this.#legend, this.#lines.map((line, i) => {
       const value = line.values[at];
       return make("li", {}, swatch(colorOfLine(line, i)), `${line.label} `, make("b", {}, value == null ? "–" : this.#axis.format(value)));

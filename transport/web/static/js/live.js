@@ -25,6 +25,7 @@
  * @property {{time: number, node: string, front: string, operation: string, total_us: number, waiting_us: number, log_us: number,
  *   applying_us: number, id: number}[]} slow
  * @property {{bytes: number, capacity: number, databases: number[], rules: Rule[], applying: boolean}} memory
+ * @property {import("./forecast.js").Forecast} forecast
  * @property {{location: string, newest: number, age_ms: number, warnings: string[]}} [archive]
  */
 

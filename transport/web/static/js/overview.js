@@ -4,6 +4,7 @@ import { ask, poll } from "./api.js";
 import { decode, escaped, fromText } from "./bytes.js";
 import { nodeDisk, nodeMemory, nodeRSS, nodeState } from "./cluster.js";
 import { $, bar, control, make, rows, say, tag, update } from "./dom.js";
+import { drawForecast } from "./forecast.js";
 import { clock, count, latency, percent, period, plural, size, sum } from "./format.js";
 import { findLargest } from "./largest.js";
 import { followLoad, hitRate } from "./load.js";
@@ -27,7 +28,7 @@ export function open(parameters, left) {
 }
 
 /** @param {State} state */
-export function draw({ nodes, master, memory, slow, archive }) {
+export function draw({ nodes, master, memory, forecast, slow, archive }) {
   update($("node-cards"), nodes.map((n) => nodeCard(n, master)));
   say($("memory"), size(memory.bytes));
   say($("capacity"), `${percent(memory.bytes / (memory.capacity || 1))} of ${size(memory.capacity)}`);
@@ -38,6 +39,7 @@ export function draw({ nodes, master, memory, slow, archive }) {
   drawArchive(archive);
   rows("rules", memory.rules.map((r) => ruleRow(r, memory)));
   $("applying").hidden = !memory.applying;
+  drawForecast(forecast);
   $("slow").hidden = slow.length === 0;
   rows("slowest", slow.map((r) => [`${r.front} ${r.operation}`, keysOfSlow(r), clock(r.time), r.node, ...[r.total_us, r.waiting_us, r.log_us, r.applying_us].map(latency)]));
 }
