@@ -74,6 +74,7 @@ var pageHints = map[string][]hint{
 		{at: "kill -9", as: withRedisCLI},
 		{at: "get greeting", repeat: true},
 		{at: "ringraft undo", as: withRedisCLI},
+		{at: "cluster status", repeat: true},
 	},
 	"docs/start.md": {
 		{at: "ringraft dev", anew: true, as: "%s >dev.out &", until: "grep ^ready dev.out"},
