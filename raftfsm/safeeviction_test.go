@@ -76,6 +76,26 @@ func TestReadsKeepTheOnlyKeyWithATTL(t *testing.T) {
 	}
 }
 
+func TestReadsKeepTheOnlyKeyOfARuleAndAKeyAtItsQuota(t *testing.T) {
+	t.Parallel()
+	f := limited(4 << 20)
+	do(t, f, 1, withRules(4<<20, rule.AllKeysLRU, rule.Rule{Prefix: "alone"}, rule.Rule{Prefix: "quota", MaxBytes: 1 << 20}))
+	do(t, f, 1, kilo("alone", 0), kilo("quota", 0))
+	for i := 1; i < 5000; i++ {
+		for _, key := range []string{"alone0", "quota0"} {
+			if !f.Read(op.Get{Key: []byte(key)}, 1, func([]byte) {}).Found {
+				t.Fatalf("%s is evicted after %d entries", key, i)
+			}
+		}
+		var touches [][]byte
+		f.CollectEndangered(3000, false, func(key []byte) bool {
+			touches = append(touches, key)
+			return true
+		})
+		applyEntry(t, f, entryOf(1, touches, kilo("other", i), kilo("quota", i)))
+	}
+}
+
 func TestValuesCachedWithNXLeaveRoomForOtherLocks(t *testing.T) {
 	t.Parallel()
 	for _, cache := range []rule.Rule{{Prefix: "cache", Evict: "lfu"}, {Prefix: "cache", Evict: "lru", MaxBytes: 1 << 20}} {

@@ -44,3 +44,6 @@ func (b Behavior) lenientWithLocks() bool { return b.settings.LenientLocks }
 
 // explainsRefusals holds from level 60 on. Before, most errors named neither the policy nor a remedy.
 func (b Behavior) explainsRefusals() bool { return b.settings.LenientLocks }
+
+// TouchesYoung holds from level 60 on. Before, a touch left the youngest quarter of a list alone, and so the only key of a rule.
+func (b Behavior) TouchesYoung() bool { return b.settings.LenientLocks }
