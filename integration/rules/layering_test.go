@@ -154,6 +154,8 @@ func testMayImport(folder, imported string) bool {
 		return folder == "shard/consensus"
 	case "placement":
 		return strings.HasPrefix(folder, "transport/")
+	case "internal/testkit/cachetrace":
+		return folder == "shard/internal/touches"
 	case "internal/certs":
 		return folder == "internal/stream"
 	case "server":
