@@ -86,7 +86,9 @@ func TestAUseIsWhatRedisCallsAUse(t *testing.T) {
 	pipelineOf(t, theirs, fixtures...)
 	theirs.MustReply(t, "EVAL", "for _, k in ipairs(redis.call('keys', '*')) do redis.call('restore', k, 0, redis.call('dump', k), 'replace', 'idletime', 9000) end", "0")
 	pipelineOf(t, ours["leader"], fixtures...)
-	fill := func(i int) { ours["leader"].MustReply(t, "SET", fmt.Sprint("{t}filler", i), strings.Repeat("v", 50_000)) }
+	fill := func(i int) {
+		ours["leader"].MustReply(t, "SET", fmt.Sprint("{t}filler", i), strings.Repeat("v", 50_000))
+	}
 	for i := range 10 {
 		fill(i)
 	}

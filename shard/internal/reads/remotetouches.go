@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/touches"
 )
@@ -25,7 +26,7 @@ func (rd *Reader) Touch(key []byte) {
 	m := rd.Map()
 	group := m.GroupOf(m.SlotOf(key))
 	if r := rd.Replicas.Reads(group); r != nil {
-		r.touch(key)
+		r.group.FSM.View(key, rd.Clock(), r.hint, func(v op.View) { v.Lookup(key) }) // as a read, so the forecast sees it
 		return
 	}
 	t := &rd.remoteTouches

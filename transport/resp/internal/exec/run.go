@@ -109,6 +109,7 @@ func (r *run) executeJob(short context.Context, j *Job, shared bool) {
 		}
 		t.beginUnit(ctx, j.User)
 		more := j.runUnit(t)
+		t.countUses()
 		j.done++
 		overdue := ctx.Err() != nil
 		r.interrupted = t.shared && t.err != errChanged && (t.err != nil || overdue)

@@ -1,5 +1,7 @@
 package exec
 
+import "github.com/ringraft/ringraft/internal/sys/reuse"
+
 // A transaction reads keys for many reasons. A read is a use, for the order of eviction, only if the running command says so.
 
 // toucher is the part of shard.Replicas that the released interface lacks.
@@ -21,6 +23,16 @@ func (t *Tx) SetTouching(on bool) { t.touching = on }
 func (t *Tx) touch(e *entry) {
 	if t.touching && e.present && !e.written && !e.touched {
 		e.touched = true
-		Touch(t.source.cfg.Replicas, e.key)
+		t.used = append(t.used, e)
 	}
+}
+
+// countUses ends a unit. The commit moves the keys that it has written.
+func (t *Tx) countUses() {
+	for _, e := range t.used {
+		if !e.written {
+			Touch(t.source.cfg.Replicas, e.key)
+		}
+	}
+	t.used = reuse.Empty(t.used)
 }
