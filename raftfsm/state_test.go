@@ -92,7 +92,7 @@ func TestTheFirstUseOfAKeyGivesAHint(t *testing.T) {
 	}
 	all := op.MGet{Keys: keys("k0", "k1", "k2", "k3", "p", "absent")}
 	scan := op.Scan{Cursor: op.ScanCursor(0, nil), Last: op.Slots - 1, Limit: 10}
-	for _, o := range []op.Read{scan, op.MStat{Keys: all.Keys}, op.Stat{Key: all.Keys[0]}, op.Get{Key: all.Keys[0], Inspect: true}} {
+	for _, o := range []op.Read{scan, op.MStat(all), op.Stat{Key: all.Keys[0]}, op.Get{Key: all.Keys[0], Inspect: true}} {
 		if got := read(o, 1000); len(got) != 0 {
 			t.Errorf("hints %q from %s, want none", got, o.Code())
 		}

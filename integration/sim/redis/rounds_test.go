@@ -172,8 +172,8 @@ func (c *farCluster) takeCalls() []int {
 	defer c.mu.Unlock()
 	calls := c.calls
 	c.calls = nil
-	const callSamples = 58 // periodic, however many reads there are
-	return slices.DeleteFunc(calls, func(kind int) bool { return kind == callSamples })
+	const callTouch, callSamples = 4, 58 // these report many reads at once, and no command waits for them
+	return slices.DeleteFunc(calls, func(kind int) bool { return kind == callTouch || kind == callSamples })
 }
 
 // roundsCase is something that clients do, and the round trips that it may take at the master.

@@ -300,6 +300,6 @@ func TestMoreReplicasEvictOnlyAfterAConfirmation(t *testing.T) {
 		shell.Put(t, strings.Repeat("x", 250_000), fmt.Sprint("key", i), "-")
 	}
 	set("replicas", "3").Check(t, console.ExitUsage, "", `"3 evict" to lose about`)
-	set("replicas", "3", "--confirm", "yes").Check(t, console.ExitUsage, "", "nothing was changed")
-	set("replicas", "3", "--confirm", "evict").Check(t, 0, "", "the nodes hold 8.0 MiB. They would evict about")
+	set("replicas", "3", "--yes=false").Check(t, console.ExitUsage, "", "to lose about")
+	set("replicas", "3", "--yes").Check(t, 0, "", "the nodes hold 8.0 MiB. They would evict about")
 }
