@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 	"github.com/ringraft/ringraft/raftfsm/internal/snapfile"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
@@ -185,7 +186,7 @@ func sortedTxns(s *state) []*txns.Record {
 	return list
 }
 
-// recount computes the digest from the records and sessions.
+// recount computes the digest from the records, sessions and rules.
 func recount(t failer, f *FSM) uint64 {
 	t.Helper()
 	var count snapfile.Tally
@@ -206,6 +207,7 @@ func recount(t failer, f *FSM) uint64 {
 			t.Fatalf("recount: %v", err)
 		}
 	}
+	count.Rules = digest.RulesTerm(hashRules(f.state.settings.Rules), f.state.records.cache.Unclassified())
 	return count.Digest(snapfile.Header{
 		MaxBytes: f.state.settings.Packed(), Epoch: f.state.settings.Epoch, Time: f.state.time, Stamp: f.state.records.cache.Stamp(), Opened: f.state.sessions.Opened(),
 	})
