@@ -86,19 +86,23 @@ func (n *liveNemesis) delaySyncs(delay time.Duration) {
 
 // impatientWriters close their connection after a timeout, and write a newer value at any node. Then they leave that key alone.
 func impatientWriters(c *livecluster.Cluster) feature {
+	type rewrite struct{ key, value string }
 	var keys atomic.Int64
-	rewritten := make(chan string, 1<<16)
+	rewritten := make(chan rewrite, 1<<16)
 	write := func(ctx context.Context, _ *client.Client, random *rand.Rand) {
-		key := fmt.Sprint("impatient:", keys.Add(1))
+		form := random.IntN(3)
+		first := c.Nodes[random.IntN(len(c.Nodes))]
+		key := fmt.Sprintf("impatient:%d:form%d:%s", keys.Add(1), form, first.ID)
 		old := [][]string{
 			{"SET", key, "old"},
 			{"EVAL", "return redis.call('set', KEYS[1], 'old')", "1", key},
 			{"MSET", key, "old", "{" + key + "}twin", "old"},
-		}[random.IntN(3)]
-		acknowledged := writeImpatiently(ctx, c.Nodes[random.IntN(len(c.Nodes))], 1000, old...)
+		}[form]
+		acknowledged := writeImpatiently(ctx, first, 1000, old...)
+		value := "new, after the close at " + time.Now().UTC().Format(time.StampMilli) // finds a failure in the logs
 		for acknowledged > 0 && think(ctx, 20*time.Millisecond) == nil {
-			if writeImpatiently(ctx, c.Nodes[random.IntN(len(c.Nodes))], 1, "SET", key, "new") == 1 {
-				rewritten <- key
+			if writeImpatiently(ctx, c.Nodes[random.IntN(len(c.Nodes))], 1, "SET", key, value) == 1 {
+				rewritten <- rewrite{key, value}
 				return
 			}
 		}
@@ -110,8 +114,8 @@ func impatientWriters(c *livecluster.Cluster) feature {
 		if len(rewritten) == 0 {
 			c.T.Error("no client has written again")
 		}
-		for key := range rewritten {
-			c.Want(key, "new")
+		for r := range rewritten {
+			c.Want(r.key, r.value)
 		}
 	}}
 }

@@ -53,6 +53,7 @@ type Conn struct {
 	idle      bool          // nothing was read since the node began to wait for a request
 	firstRead time.Duration // after that wait
 	lastRead  time.Duration
+	arrived   time.Duration // when the bytes that were read had arrived, at the latest
 	reads     uint32
 	held      time.Duration // since when the node keeps the client waiting; moved forward by the time that the node waited for the client
 	endured   time.Duration // how long the client has waited for its last reply
@@ -101,6 +102,7 @@ func (c *Conn) noteReadLocked(at time.Duration) {
 		c.firstRead = at
 	}
 	c.lastRead = at
+	c.arrived = at
 	c.reads++
 	if c.probe != nil {
 		c.probe.Reset(recently)
@@ -149,7 +151,11 @@ func (c *Conn) lookForClose() {
 	if closeState(c.state.Load()) != open {
 		return
 	}
+	asked := c.now()
 	traffic, known := c.socket.Traffic()
+	if known && traffic.Secured {
+		c.noteArrival(asked, traffic)
+	}
 	if !known {
 		traffic = stream.Traffic{Ended: c.socket.Ending(), Sent: c.now()}
 	}
@@ -163,6 +169,15 @@ func (c *Conn) lookForClose() {
 	c.state.CompareAndSwap(uint32(open), uint32(state))
 }
 
+// noteArrival keeps the kernel's time of the last request, which the goodbye of TLS will replace. A stalled node reads much later.
+func (c *Conn) noteArrival(asked time.Duration, t stream.Traffic) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lastRead <= asked {
+		c.arrived = min(c.arrived, c.now()-t.Received)
+	}
+}
+
 func (c *Conn) waitedBeforeClose(t stream.Traffic) bool {
 	now := c.now()
 	allRead := c.socket.HungUp()
@@ -172,7 +187,7 @@ func (c *Conn) waitedBeforeClose(t stream.Traffic) bool {
 	lastReply := now - t.Sent + t.RoundTrip
 	lastRequest := now - t.Received
 	if allRead {
-		lastRequest = min(lastRequest, c.lastRead)
+		lastRequest = min(lastRequest, c.arrived)
 	}
 	if closed-max(lastRequest, lastReply) >= minSilence {
 		return true

@@ -65,7 +65,7 @@ func (s *fakeSocket) note(event string) {
 	}
 }
 
-// play runs events of the client (send, close), events of the node (idle, read, reply, kill), and pauses.
+// play runs events of the client (send, close), events of the node (idle, read, check, reply, kill), and pauses.
 func play(s *fakeSocket, events string) Verdict {
 	s.sent = time.Now()
 	c := NewConn(s)
@@ -77,6 +77,8 @@ func play(s *fakeSocket, events string) Verdict {
 			_, _ = c.Read(make([]byte, 100))
 		case "reply":
 			c.NoteAnswered()
+		case "check":
+			c.Check(Attempt{})
 		case "kill":
 			c.NoteDisconnected()
 		}
@@ -96,6 +98,7 @@ func TestOnlyAClientThatHasWaitedHasGivenUp(t *testing.T) {
 		"still waiting":                 {"send read 9s", all, Proceed},
 		"timeout":                       {"send read 100ms close 1ms", all, Abandoned},
 		"timeout in a stall":            {"send 500ms close 200ms idle read", "tcp tls", Abandoned},
+		"timeout just after a stall":    {"send 470ms idle read check 30ms close 200ms", "tcp tls", Abandoned},
 		"short timeout in a stall":      {"send 100ms close 200ms idle read", "tcp", Abandoned},
 		"pipeline in a stall":           {"send 500ms close 200ms idle read reply", "tcp tls", Abandoned},
 		"shared connection in a stall":  {"send 250ms send 250ms send close 200ms idle read", "tcp tls", Abandoned},
@@ -118,4 +121,22 @@ func TestOnlyAClientThatHasWaitedHasGivenUp(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestWorkAtALeaderEndsWithItsClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &fakeSocket{sent: time.Now()}
+		ctx, cancel := WhileWanted(With(t.Context(), NewConn(s)), Attempt{})
+		defer cancel()
+		s.note("send")
+		time.Sleep(time.Second)
+		if ctx.Err() != nil {
+			t.Fatal("it has ended while the client waits")
+		}
+		s.note("close")
+		time.Sleep(2 * watchPeriod)
+		if ctx.Err() == nil {
+			t.Error("it continues after the client's timeout")
+		}
+	})
 }

@@ -29,10 +29,13 @@ func (t *transaction) delegate(ctx context.Context, followers Followers, o op.Tx
 	for _, p := range t.others {
 		groups = append(groups, p.group)
 	}
-	if origin.Check(t.client, origin.Attempt{Forwarded: true, Group: t.home.group}) != origin.Proceed {
+	attempt := origin.Attempt{Forwarded: true, Group: t.home.group}
+	if origin.Check(t.client, attempt) != origin.Proceed {
 		return res, false
 	}
-	res, delegated = followers.Forward(origin.With(ctx, t.client), groups, o)
+	wanted, cancel := origin.WhileWanted(origin.With(ctx, t.client), attempt)
+	res, delegated = followers.Forward(wanted, groups, o)
+	cancel()
 	switch {
 	case !delegated:
 	case res.Err.Is(op.ErrUnknownOutcome):

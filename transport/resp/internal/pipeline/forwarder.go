@@ -89,10 +89,11 @@ func (f *Forwarder) nextReceipt(r exec.Receipt, slot uint16) exec.Receipt {
 
 func (f *Forwarder) call(ctx context.Context, job *forwardedJob, slot uint16) (answer jobAnswer) {
 	host := f.hostOf(slot)
-	if host == "" || origin.Check(origin.Of(ctx), origin.Attempt{Forwarded: true, Group: job.Group}) != origin.Proceed {
+	attempt := origin.Attempt{Forwarded: true, Group: job.Group}
+	if host == "" || origin.Check(origin.Of(ctx), attempt) != origin.Proceed {
 		return answer
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := origin.WhileWanted(ctx, attempt)
 	defer cancel()
 	watch := time.AfterFunc(leaderCheckPeriod, func() {
 		for ctx.Err() == nil && f.hostOf(slot) == host {

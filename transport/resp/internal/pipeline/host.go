@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -58,6 +59,7 @@ func (h *Host) Handle(ctx context.Context, message []byte) ([]byte, error) {
 		return op.EncodeDetail(jobAnswer{}), nil
 	}
 
+	ctx = origin.With(ctx, origin.Until(time.Now().Add(origin.RemoteTime)))
 	ctx, cancel := context.WithTimeout(ctx, h.Timeout)
 	defer cancel()
 	j.memory = h.Memory.Open(func(string) { cancel() })
