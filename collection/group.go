@@ -138,6 +138,14 @@ func (p groupPlace) of(s stream) entryID {
 	return p.id
 }
 
+// entriesRead keeps the lag of a group from being negative.
+func (p groupPlace) entriesRead(s stream) int64 {
+	if s.BoundedReads {
+		return min(p.read, s.about().added)
+	}
+	return p.read
+}
+
 func parsePlace(sub string, args [][]byte) (p groupPlace, err error) {
 	p.read = unknown
 	for rest := args[1:]; len(rest) > 0; rest = rest[1:] {
@@ -175,7 +183,7 @@ func parseCreateGroup(args [][]byte) (do[stream], error) {
 		case found:
 			s.fail(errGroupExists)
 		default:
-			s.setGroup(group{args[0], s.nextMade(), place.of(s), place.read})
+			s.setGroup(group{args[0], s.nextMade(), place.of(s), place.entriesRead(s)})
 			s.done()
 		}
 	}, err
@@ -190,7 +198,7 @@ func parseSetGroup(args [][]byte) (do[stream], error) {
 		case place.wrong != nil:
 			s.fail(place.wrong)
 		default:
-			g.last, g.read = place.of(s), place.read
+			g.last, g.read = place.of(s), place.entriesRead(s)
 			s.setGroup(g)
 			s.done()
 		}

@@ -50,7 +50,7 @@ const (
 	DeliveryKind // of elements on their way to a client, see Pop
 	QueueKind    // see queue.go
 	EvictedKind  // of the lists of keys that S3-FIFO has evicted
-	PieceKind    // see Staged
+	PieceKind    // see Staged and LockPrefixes
 	NamesKind    // see EventNames
 	ReceiptKind  // of the results of Redis commands that a node has forwarded
 	otherKind    // of a letter that this version does not know

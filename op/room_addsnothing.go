@@ -1,6 +1,10 @@
 package op
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/prefixlock"
+)
 
 // AddsNothing reports whether an operation only removes or reads records, or is a step that deletes need. A node with a full disk takes
 // those while it has a reserve. view calls read with the state that has a key, if that is possible now.
@@ -11,8 +15,8 @@ func AddsNothing(o Op, view func(key []byte, read func(View))) bool {
 	switch o := o.(type) {
 	case OpenSession, CloseSession, AbortTxn:
 		return true
-	case Attach: // the names of events, or elements on their way to a client
-		return KindOf(o.Key) != PieceKind
+	case Attach: // the names of events, keys to delete, or elements on their way to a client
+		return KindOf(o.Key) != PieceKind || prefixlock.IsList(o.Key)
 	case Rewrite:
 		shrinks := false
 		view(o.Key, func(v View) { shrinks = o.shrinks(v) })

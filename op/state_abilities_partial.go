@@ -121,6 +121,12 @@ func (p partialState) ApplyStaged(o Write) Result {
 
 func (partialState) EvictDownTo(int64, bool, []byte) (done bool) { return true }
 
+func (partialState) HasPrefixLocks() bool      { return false }
+func (partialState) PrefixLockOn(Write) []byte { return nil }
+
+// PrefixConflicts refuses each lock, because such a state would not enforce it.
+func (partialState) PrefixConflicts([]byte, [][]byte) (overlaps, prepared bool) { return true, false }
+
 func (p partialState) SpareSessions() {
 	if s, ok := p.state.(interface{ SpareSessions() }); ok {
 		s.SpareSessions()

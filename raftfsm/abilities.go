@@ -4,6 +4,7 @@ import (
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/internal/fieldindex"
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -87,7 +88,10 @@ func (s *state) EvictDownTo(keep int64, spareLong bool, owner []byte) bool {
 	return s.evictor.evictDownTo(keep, spareLong, owner)
 }
 
-func (s *state) Flush(o op.Flush) bool { return s.flushes.Flush(o) }
+func (s *state) Flush(o op.Flush) bool {
+	s.breakPrefixLocks(database.Set{Low: o.Databases, High: o.HighDatabase})
+	return s.flushes.Flush(o)
+}
 
 func (s *state) Refill(o op.Refill) op.Result   { return s.restore.Refill(o) }
 func (s *state) Suspend(o op.Suspend) op.Result { return s.restore.Suspend(o) }

@@ -49,7 +49,7 @@ func (ev *evictor) expireNext() bool {
 		return false
 	}
 	switch {
-	case ownsPages(&next.Item) && ev.txns.Locked(next.Key):
+	case neededByFinish(&next) && ev.txns.Locked(next.Key):
 		ev.records.prolong(next.Key)
 	case next.Kind == uint8(op.GhostKind):
 		ev.removePages(next)
@@ -59,12 +59,14 @@ func (ev *evictor) expireNext() bool {
 	return true
 }
 
-func ownsPages(it *lru.Item) bool { return it.Kind == uint8(op.TreeKind) || isDraft(it) }
+// neededByFinish reports whether the effects of a prepared part may refer to a record: to its pages, or to the keys that it lists.
+func neededByFinish(r *lru.Ref) bool {
+	return r.Kind == uint8(op.TreeKind) || isDraft(&r.Item) || isOfPrefixLock(r)
+}
 
-// prolong lets a collection or a draft that would end now live a moment longer. A transaction over several groups has locked it, and may
-// have prepared a change that needs its pages.
+// prolong lets such a record that would end now live a moment longer. A transaction over several groups has locked it.
 func (rs *records) prolong(key []byte) {
-	if r := rs.ref(rs.slotHash.SlotOf(key), key); ownsPages(&r.Item) && past(r.Deadline, rs.time) {
+	if r := rs.ref(rs.slotHash.SlotOf(key), key); neededByFinish(&r) && past(r.Deadline, rs.time) {
 		rs.change(amended, &r, lru.Item{Deadline: rs.time + lockedLonger, Kind: r.Kind, Protected: r.Protected, Sticky: r.Sticky})
 	}
 }

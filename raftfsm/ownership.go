@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
@@ -114,6 +115,7 @@ func (s *state) Split(o op.Split) bool {
 	if next.Open != 0 || o.Change <= next.Split || s.txns.NumLocked() > 0 {
 		return false
 	}
+	s.breakPrefixLocks(database.All())
 	next.Split, next.Since, next.Cleared = o.Change, s.records.feed.Index(), 0
 	if next.Follows == o.Change { // this is the child
 		next.Follows, next.From = 0, 0

@@ -12,8 +12,13 @@ func (s *state) NumLocked() int { return s.txns.NumLocked() }
 // lockOn returns the refusal of an operation that names a locked key. The parts of
 // transactions judge locks themselves, since they know their own.
 func (s *state) lockOn(o op.Op) *op.Error {
-	if s.txns.NumLocked() == 0 || op.SpecOf(o.Code()).Class == op.ClassPart {
+	if s.txns.NumLocked() == 0 && !s.HasPrefixLocks() || op.SpecOf(o.Code()).Class == op.ClassPart {
 		return nil
+	}
+	if s.HasPrefixLocks() {
+		if key := s.prefixLockOn(o, onlyReads(o)); key != nil {
+			return op.Locked(key)
+		}
 	}
 	for _, key := range s.slotHash.Keys(o) {
 		if s.Locked(key) {

@@ -74,6 +74,8 @@ type Facts struct {
 	ReplacedValues    bool `since:"60"` // the meta group remembers the former values of settings and users
 	Forecasts         bool `since:"60"` // followers send sampled reads to their leader
 	OwnEviction       bool `since:"60"` // the operation EvictOwn
+	PrefixLocks       bool `since:"60"` // the operation LockPrefixes
+	AnyUserName       bool `since:"60"` // the name of a user may have colons, and any visible character
 	NoTouch           bool `since:"60"` // a request can say that its read is no use
 	Loans             bool `since:"60"` // all groups lend each other memory and quotas
 	Ceiling           bool `since:"60"` // a full cache can evict for more replicas

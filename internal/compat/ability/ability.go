@@ -49,6 +49,12 @@ type GroupOps[SetClock, Flush, NoteFlush, Write, Result any] interface {
 	// EvictDownTo evicts a bounded number of records. It is done if at most so many logical bytes are left, or nothing can be evicted.
 	// With an owner, it takes only other keys under the rule of that key.
 	EvictDownTo(keep int64, spareLong bool, owner []byte) (done bool)
+	// HasPrefixLocks is false if the group has no op.LockPrefixes.
+	HasPrefixLocks() bool
+	// PrefixLockOn returns a key of o that is under the prefix lock of somebody else, or nil.
+	PrefixLockOn(o Write) []byte
+	// PrefixConflicts reports whether another lock overlaps some prefixes, and whether a prepared transaction has a key under them.
+	PrefixConflicts(own []byte, prefixes [][]byte) (overlaps, prepared bool)
 }
 
 // Batches is the part of a [Group] that stores several commands on one collection together.

@@ -80,6 +80,7 @@ func Operations() []op.Op {
 		op.Replace{Key: key, Image: []byte("\x00\xc2\xc3\xc2\xc4\x00\xc4\x01v"), IfAbsent: true}, op.Upload{Key: key, Number: 2, Piece: value},
 		op.GetRange{Key: key, Start: 3, End: -1}, op.InspectPart{Key: key, From: 1 << 22},
 		op.Evict{OnSlot: 7, Keep: 1 << 28, SpareLong: true}, op.EvictOwn{Evict: op.Evict{OnSlot: 7, Keep: 1 << 28}, Owner: []byte("shop:1")},
+		op.LockPrefixes{Slots: []uint16{7, 9}, ID: 3, Prefixes: [][]byte{[]byte("shop:")}},
 		op.DraftString{OnSlot: 7, ID: 9, Base: 11, Length: 1 << 29, At: 1 << 28, Part: value, Rest: 1 << 20},
 		op.CommitString{Key: key, ID: 9, TTL: 60_000, Deadline: 1 << 41, Sticky: true},
 		op.Edit{Key: key, Base: 7, Length: 1 << 20, Extents: []op.Extent{{At: 9, Bytes: value}}, TTL: 60_000, Deadline: 1 << 41, Sticky: true},

@@ -84,6 +84,8 @@ func (w *Writer) proposeInOrder(req op.Request, reply op.Replier) {
 		defer w.Group.Reservations.Release(o.Attempt.Number)
 	}
 	switch {
+	case id != 0 && op.PrefixLockOf(req.Op) != nil: // those who have reserved its keys are waiting for it
+		w.Group.Propose(req.Op, req.Raw, reply)
 	case id != 0:
 		w.proposeReserved(id, req, reply)
 	case passes, op.SpecOf(req.Op.Code()).Class == op.ClassPart: // a part must not wait: it holds locks elsewhere
