@@ -234,3 +234,11 @@ func (a *Account) FileFor(n int) *os.File {
 	}
 	return nil
 }
+
+// TempFile returns a temporary file, if the node's disk has room for n bytes.
+func (a *Account) TempFile(n int) (*os.File, error) {
+	if !a.hasNode() {
+		return nil, errors.ErrUnsupported
+	}
+	return a.node.budget.Node.TempFile(int64(n))
+}

@@ -13,7 +13,7 @@ func scriptCommands() []row {
 		{Spec: command.Spec{Name: "script", Arity: -2, Flags: command.NoScript | command.ForScripts, Summary: "Keeps Lua scripts."}, class: pipeline.Local, barriers: []string{"exists", "flush"}, subcommands: []subcommand{
 			{"exists", -3, scriptExists},
 			{"flush", -2, scriptFlush},
-			{"kill", 2, failWith(wire.Error("NOTBUSY No scripts in execution right now."))},
+			{"kill", 2, scriptKill},
 			{"load", 3, scriptLoad},
 		}},
 	}
@@ -34,6 +34,16 @@ func scriptFlush(c *conn, q command.Request, r *wire.Reply) error {
 	ctx, cancel := c.limited()
 	defer cancel()
 	c.server.scripts.Flush(ctx)
+	r.OK()
+	return nil
+}
+
+// scriptKill ends only scripts under a prefix lock. Others hold up nobody, and end with their connection.
+func scriptKill(c *conn, _ command.Request, r *wire.Reply) error {
+	found := c.server.executor.Kill(c.session.User())
+	if !found {
+		return wire.Error("NOTBUSY No scripts in execution right now.")
+	}
 	r.OK()
 	return nil
 }
@@ -59,7 +69,7 @@ func functionCommands() []row {
 			{"dump", 2, ofFunctions((*functions.Store).Dump)},
 			{"list", -2, ofFunctions((*functions.Store).List)},
 			{"stats", 2, ofFunctions((*functions.Store).Stats)},
-			{"kill", 2, failWith(wire.Error("NOTBUSY No scripts in execution right now."))},
+			{"kill", 2, scriptKill},
 		}},
 	}
 }

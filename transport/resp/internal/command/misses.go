@@ -18,6 +18,7 @@ const MissEvents = "m"
 // lookUpSources counts the keys that a command reads, and publishes the event for each missing one.
 func (t *Tx) lookUpSources(q *Request) {
 	for _, key := range q.sourceKeys() {
+		t.Trim()
 		exists := t.Exists(key)
 		t.Reads.Note(exists)
 		if exists || !t.TellsOf(MissEvents) || q.Name == "object" {

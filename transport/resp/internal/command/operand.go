@@ -97,23 +97,31 @@ func (s *setReader) members(set operand, o op.Elements) (members []scored, curso
 	if s.t.Context().Err() != nil {
 		return nil, 0, wire.ErrLate
 	}
-	a, err := s.t.answer(o)
-	if err != nil {
-		return nil, 0, err
+	s.t.Trim()
+	res := s.t.run(o)
+	a, failure := res.ElementsHere()
+	if failure != nil {
+		return nil, 0, wire.ErrorOf(failure)
 	}
 	if set.sorted {
 		members = scoredOf(a.List)
 	} else {
-		members = make([]scored, len(a.List))
-		for i, member := range a.List {
-			members[i] = scored{member, 1}
-		}
+		members = scoredOnce(a.List)
 	}
-	s.held += scoredCost * len(members)
+	s.held += len(res.Detail) + scoredCost*len(members)
 	if err := s.reply.Memory.Await(s.held); err != nil {
 		return nil, 0, wire.NoMemory(err)
 	}
 	return members, a.Number, nil
+}
+
+// scoredOnce gives the members of a plain set the score 1.
+func scoredOnce(names [][]byte) []scored {
+	members := make([]scored, len(names))
+	for i, name := range names {
+		members[i] = scored{name, 1}
+	}
+	return members
 }
 
 // match calls found for each of the wanted members that a set has, with its position in wanted and its score in the set.

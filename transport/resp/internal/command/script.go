@@ -94,7 +94,8 @@ func (t *Tx) runScript(q Request, flags scriptFlags, r *wire.Reply, run func(scr
 		return err
 	}
 	host := &scriptHost{Tx: t, db: q.DB, readOnly: flags.readOnly, guard: guard, reply: t.client.NewReply(2)}
-	defer host.reply.Memory.Set(0)
+	host.reply.MaySpoolLists = true
+	defer host.reply.Release()
 	before := t.Savepoint()
 	answer, err := run(host)
 	switch {
@@ -147,6 +148,9 @@ type scriptHost struct {
 
 func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 	r := &h.reply
+	if r.Spools() {
+		r.Release()
+	}
 	r.B, r.Proto, r.Over = reuse.Empty(r.B), proto, false
 	cmd := h.client.Find(args[0])
 	q := Request{Spec: cmd, Args: args[1:], DB: h.db, MaxValue: int64(h.Limits().MaxValue), Features: h.Limits().Features, Databases: h.Limits().Databases}
@@ -199,6 +203,16 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 // Adopt counts the memory of a long string for the client, and reports whether it has.
 func (h *scriptHost) Adopt(length int) bool {
 	return wire.IsLong(length) && h.Limits().TakesLongValues() && h.HoldLong(length)
+}
+
+// Missing, NextPart and Lend give a long list to the script.
+
+func (h *scriptHost) Missing() int        { return h.reply.SpooledBytes() }
+func (h *scriptHost) Lend(bytes int) bool { return h.HoldUnlimited(bytes) }
+
+func (h *scriptHost) NextPart() ([]byte, error) {
+	err := h.reply.NextPart()
+	return h.reply.B, err
 }
 
 // Permits answers redis.acl_check_cmd.

@@ -55,6 +55,11 @@ func runSets(t *Tx, q Request, r *wire.Reply) error {
 	stores := strings.HasSuffix(q.Name, "store")
 	if stores {
 		x.keys = q.Args[1:]
+	} else {
+		handled, err := x.replyLongCombination(t, r)
+		if handled {
+			return err
+		}
 	}
 	found, err := x.in(t, false)
 	if err != nil {

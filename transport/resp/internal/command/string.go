@@ -512,6 +512,7 @@ func opSetRange(q Request) (op.Op, Render, error) {
 func runMGet(t *Tx, q Request, r *wire.Reply) error {
 	r.Array(len(q.Args))
 	for _, key := range q.Args {
+		t.Trim()
 		if t.replyLong(key, r) {
 			continue
 		}

@@ -15,9 +15,9 @@ const namesAtOnce = 1024
 
 // changes returns a transaction that stores what t has written, if all that it has read is unchanged.
 func (t *Tx) changes() (txn op.Txn) {
-	txn.Compares, txn.Then = make([]op.Compare, 0, t.reads+4), make([]op.Op, 0, min(t.writes, len(t.entries)))
+	txn.Compares, txn.Then = make([]op.Compare, 0, min(t.reads, len(t.entries))+4), make([]op.Op, 0, min(t.writes, len(t.entries)))
 	for _, e := range t.entries {
-		if e.read {
+		if t.mustCompare(e) {
 			txn.Compares = append(txn.Compares, op.Compare{Key: e.key, Cond: e.condition()})
 		}
 		if txn.Then = t.appendEvents(txn.Then, e); e.written {
@@ -29,6 +29,14 @@ func (t *Tx) changes() (txn op.Txn) {
 		txn.Then = append(txn.Then, receipt)
 	}
 	return txn
+}
+
+// mustCompare leaves out the keys for which a prefix lock vouches. A stored record may build on one that expires or is evicted meanwhile.
+func (t *Tx) mustCompare(e *entry) bool {
+	if t.source.lock == nil || !e.read {
+		return e.read
+	}
+	return e.written && e.present || e.slotVersion != 0 || op.KindOf(e.key) != op.ValueKind
 }
 
 // HasVersion returns the condition that a key has a version. Version 0 means that there is no record.

@@ -31,6 +31,9 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 	}
 	long := drafts{Executor: b.Executor, job: jobs[0]}
 	res := op.Fail(long.send(t, &txn))
+	if res.Err == nil && t.source.lock != nil {
+		res.Err = t.sendLists(&txn)
+	}
 	if res.Err == nil {
 		res = b.commitChanges(t, txn, logged, r, jobs)
 	}
@@ -43,7 +46,8 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 func (b *batch) commitChanges(t *Tx, txn op.Txn, logged []Message, r *reservation, jobs []*Job) op.Result {
 	b.attachMessages(t, &txn, logged)
 	first := jobs[0]
-	if !b.shared() && errors.Is(first.whole.Err(), context.Canceled) {
+	needsClient := t.source.lock == nil // otherwise later writes wait behind the lock
+	if needsClient && !b.shared() && errors.Is(first.whole.Err(), context.Canceled) {
 		return op.Fail(errOverdue())
 	}
 	deadline, _ := jobs[len(jobs)-1].ctx.Deadline()
@@ -54,7 +58,7 @@ func (b *batch) commitChanges(t *Tx, txn op.Txn, logged []Message, r *reservatio
 	}
 	for _, j := range jobs {
 		c.clients = append(c.clients, j.Seen)
-		if len(txn.Then) > 0 {
+		if needsClient && len(txn.Then) > 0 {
 			c.origins = append(c.origins, origin.Of(j.whole))
 		}
 	}
@@ -74,6 +78,7 @@ func (b *batch) commitChanges(t *Tx, txn op.Txn, logged []Message, r *reservatio
 	}
 	if first.Observe != nil {
 		first.Observe(txn, &res)
+		t.observeListed(first)
 	}
 	return res
 }

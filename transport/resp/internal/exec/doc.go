@@ -4,6 +4,9 @@
 // share one. The commit is an op.Txn that compares the version of each key that was read. After a conflict, the [Executor] reserves the
 // keys at their leaders, and runs the jobs again. If records keep expiring before the commit, it runs them for a due time (expiry.go).
 //
+// A job that deletes very many keys runs again under a lock on their prefixes (lockscope.go, prefixlock.go). Its commit compares that lock
+// in place of the keys. So it only lists the keys that it deletes (listed.go), and forgets those that it reads (trim.go).
+//
 // Invariants:
 //
 //   - Nothing that a run has computed leaves the node before its commit has succeeded. A replica may be behind, so that includes reads,
@@ -13,6 +16,7 @@
 //   - A page is used only if its collection still had the version of the root when the page was read.
 //   - The commit has the rights of the node. So a Tx checks those of the user at each read and write.
 //   - A forwarded job commits only together with its receipt (receipts.go).
+//   - A run under a prefix lock reads a key only after the lock covers it, and only from a state that has the lock.
 //   - Safety does not depend on reservations.
 //
 // See docs/decisions/0089-executor.md.

@@ -15,19 +15,36 @@ type entryTable struct {
 	entries []*entry // in the order of their first use
 
 	blocks []*[blockEntries]entry
+	free   []*entry // of the blocks, see recycle
 }
 
 // add returns the empty entry of a new key.
 func (t *entryTable) add(key []byte) *entry {
-	used := len(t.entries)
-	if used == len(t.blocks)*blockEntries {
-		t.blocks = append(t.blocks, new([blockEntries]entry))
-	}
-	e := &t.blocks[used/blockEntries][used%blockEntries]
+	e := t.unusedEntry()
 	e.key = key
 	t.byKey[string(key)] = e
 	t.entries = append(t.entries, e)
 	return e
+}
+
+func (t *entryTable) unusedEntry() *entry {
+	if last := len(t.free) - 1; last >= 0 {
+		e := t.free[last]
+		t.free = t.free[:last]
+		return e
+	}
+	used := len(t.entries)
+	if used == len(t.blocks)*blockEntries {
+		t.blocks = append(t.blocks, new([blockEntries]entry))
+	}
+	return &t.blocks[used/blockEntries][used%blockEntries]
+}
+
+// recycle frees an entry. The caller must remove it from entries.
+func (t *entryTable) recycle(e *entry) {
+	delete(t.byKey, string(e.key))
+	*e = entry{}
+	t.free = append(t.free, e)
 }
 
 // borrowTable returns an empty table for about so many keys.
@@ -45,7 +62,7 @@ func (x *Executor) borrowTable(keys int) *entryTable {
 func (x *Executor) returnTable(t *Tx) {
 	table := t.entryTable
 	t.entryTable = nil
-	if len(table.entries) > keptEntries {
+	if len(table.entries) > keptEntries || table.free != nil {
 		return
 	}
 	for _, e := range table.entries {

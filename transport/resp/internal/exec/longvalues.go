@@ -99,6 +99,9 @@ func (t *Tx) leavePiecesToRecords() {
 
 // sourceBytes returns about how much memory the records take that the transaction has read.
 func (t *Tx) sourceBytes() (bytes int) {
+	if t.trimming.forgotPages {
+		bytes = 2 * keptPageBytes // enough to count as long
+	}
 	for _, e := range t.entries {
 		if e.root.Tree {
 			bytes += e.root.Length()

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
@@ -36,6 +37,9 @@ type run struct {
 
 // runFirstJobs returns a transaction with the first jobs, and their number. It returns nil if the first job has left the batch instead.
 func (b *batch) runFirstJobs() (t *Tx, jobs int) {
+	if b.jobs[0].scope != nil {
+		return b.runUnderLock(), 1
+	}
 	maxUnits := math.MaxInt
 	for maxUnits > 0 {
 		r := run{tx: b.newTx(), maxUnits: maxUnits, begun: time.Now()}
@@ -51,6 +55,25 @@ func (b *batch) runFirstJobs() (t *Tx, jobs int) {
 		}
 	}
 	return nil, 0
+}
+
+// runUnderLock runs the first unit of the only job. The caller must release the lock.
+func (b *batch) runUnderLock() *Tx {
+	j := b.jobs[0]
+	j.done = 1
+	t := b.newTx()
+	l := b.newPrefixLock(j, t.source.groups)
+	t.source.lock = l
+	t.source.slots = map[slotRange]*slotKeys{}
+	t.source.fresh = false
+	t.source.job = nil
+	t.fail(l.take())
+	if t.err == nil {
+		b.execute(&run{tx: t, maxUnits: 1, begun: time.Now()})
+		t.forgetKeys()
+	}
+	t.err = cmp.Or(l.endRun(), t.err) // the end of the run's context causes other errors
+	return t
 }
 
 // separateFirstJob lets a job run by itself, after it was interrupted even in an empty transaction.
@@ -104,8 +127,11 @@ func (r *run) executeJob(short context.Context, j *Job, shared bool) {
 	for {
 		t.shared = shared || j.done > 0
 		ctx := j.whole
-		if t.shared {
+		switch {
+		case t.shared:
 			ctx = short
+		case t.source.lock != nil:
+			ctx = t.source.lock.run
 		}
 		t.beginUnit(ctx, j.User)
 		more := j.runUnit(t)

@@ -24,15 +24,18 @@ type source struct {
 	// fresh makes each read show the latest state: it goes through the caller, unless its key has a stamp. job is set with it.
 	fresh  bool
 	job    *Job
-	stale  bool     // a read has fallen back to level Local, see Job.MayBeStale
-	missed []uint64 // groups whose replica here could not answer
-	viewed []uint64 // groups whose replica here has answered
-	latest int64    // the latest group time at which a record was read
+	stale  bool                    // a read has fallen back to level Local, see Job.MayBeStale
+	missed []uint64                // groups whose replica here could not answer
+	viewed []uint64                // groups whose replica here has answered
+	latest int64                   // the latest group time at which a record was read
+	lock   *prefixLock             // may be nil
+	slots  map[slotRange]*slotKeys // see presence.go
 	ahead  readAhead
 	oneKey [1][]byte // memory for stamp
 
 	// The present read of a replica. The function is made once, since it escapes.
 	key, pageKey []byte
+	withoutValue bool
 	found        found
 	look         func(op.View)
 }
@@ -60,8 +63,10 @@ func (s *source) delegates(key []byte) bool {
 }
 
 func (s *source) hasMissed(key []byte) bool {
-	return len(s.missed) > 0 && slices.Contains(s.missed, s.groups.GroupOf(s.groups.SlotOf(key)))
+	return len(s.missed) > 0 && slices.Contains(s.missed, s.groupOfKey(key))
 }
+
+func (s *source) groupOfKey(key []byte) uint64 { return s.groups.GroupOf(s.groups.SlotOf(key)) }
 
 // here reads a record into s.found. With a pageKey, the value is that of the page.
 func (s *source) here(ctx context.Context, key, pageKey []byte) bool {
@@ -70,7 +75,7 @@ func (s *source) here(ctx context.Context, key, pageKey []byte) bool {
 	if needsLatest || s.hasMissed(key) && !stalePage || ctx.Err() != nil {
 		return false
 	}
-	bound := s.seen.Newest(s.groups.GroupOf(s.groups.SlotOf(key)))
+	bound := s.seen.Newest(s.groupOfKey(key))
 	if stalePage {
 		bound = 0
 	}
@@ -79,10 +84,12 @@ func (s *source) here(ctx context.Context, key, pageKey []byte) bool {
 
 // view reads a record or a page into s.found, once the replica here shows the index bound.
 func (s *source) view(ctx context.Context, key, pageKey []byte, bound uint64) bool {
-	group := s.groups.GroupOf(s.groups.SlotOf(key))
+	group := s.groupOfKey(key)
 	s.key = key
 	s.pageKey = pageKey
-	if !s.cfg.Replicas.View(ctx, group, key, bound, s.clock, s.look) {
+	current := s.lock == nil || s.lock.isCurrent(group)
+	shown := s.cfg.Replicas.View(ctx, group, key, bound, s.clock, s.look) // also lets the replica catch up
+	if !current || !shown {
 		s.missed = append(s.missed, group)
 		return false
 	}
@@ -106,6 +113,9 @@ func (s *source) lookIn(v op.View) {
 	if s.found.Record, _ = v.Lookup(s.key); s.pageKey != nil {
 		page, _ := v.Lookup(s.pageKey)
 		s.found.Value = page.Value
+	}
+	if s.withoutValue {
+		s.found.Value = nil
 	}
 	if n := len(s.found.Value); n <= lru.Lasting { // larger values never move
 		s.found.Value, s.found.copied = bytes.Clone(s.found.Value), n

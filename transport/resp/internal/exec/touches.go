@@ -24,6 +24,9 @@ func (t *Tx) touch(e *entry) {
 	if t.touching && e.present && !e.written && !e.touched {
 		e.touched = true
 		t.used = append(t.used, e)
+		if t.source.lock != nil { // the run is long, and may forget the entry
+			t.countUses()
+		}
 	}
 }
 

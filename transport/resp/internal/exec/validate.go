@@ -21,7 +21,7 @@ func (s *source) stamp(key []byte) uint64 {
 
 // validateLocally reports whether the jobs may be answered without a commit.
 func (b *batch) validateLocally(t *Tx, jobs []*Job) bool {
-	if !t.onlyRead() {
+	if !t.onlyRead() || t.source.lock != nil {
 		return false
 	}
 	switch reads := t.numRead(); {

@@ -80,7 +80,15 @@ func (s *Server) NewClient(c Connection, state *session.Session, p *pipeline.Pip
 type Handler func(c *Client, q command.Request, r *wire.Reply) error
 
 // limited returns the context of a command. It ends with the command's time limit, and when the client leaves.
-func (c *Client) limited() (context.Context, context.CancelFunc) { return c.session.Time.Usual() }
+func (c *Client) limited() (context.Context, context.CancelFunc) { return c.limitedAs(false) }
+
+// limitedAs is limited for a command that may be long. A run under a prefix lock has its own context.
+func (c *Client) limitedAs(long bool) (context.Context, context.CancelFunc) {
+	if tx := c.pipeline.Tx(); tx != nil && tx.Locks() {
+		return tx.Context(), func() {}
+	}
+	return c.session.Time.For(long)
+}
 
 // do executes an operation at the connection's read level, and waits for its result.
 func (c *Client) do(ctx context.Context, o op.Op) op.Result {
@@ -94,7 +102,3 @@ func (c *Client) readFresh(ctx context.Context, o op.Op) op.Result {
 
 // newPart returns a new part of the connection's memory account. The caller must release it.
 func (c *Client) newPart() budget.Part { return budget.Part{Account: c.session.Account} }
-
-func (c *Client) gather() *wire.Gathered {
-	return &wire.Gathered{Reply: c.pipeline.NewReply(c.session.Proto())}
-}

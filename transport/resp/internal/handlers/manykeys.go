@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -14,11 +15,18 @@ import (
 
 // Del is DEL and UNLINK.
 func Del(c *Client, q command.Request, r *wire.Reply) error {
-	ctx, cancel := c.session.Time.For(len(q.Args) > pipeline.LongElements)
-	defer cancel()
-	n, err := c.deleteAll(ctx, q.Args, c.session.Options)
-	r.Integer(n)
-	return err
+	var deleted int64
+	for keys := range slices.Chunk(q.Args, op.MaxTxnKeys) { // each part has its own time and memory
+		ctx, cancel := c.session.Time.For(len(q.Args) > pipeline.LongElements)
+		n, err := c.deleteAll(ctx, keys, c.session.Options)
+		cancel()
+		if err != nil {
+			return err
+		}
+		deleted += n
+	}
+	r.Integer(deleted)
+	return nil
 }
 
 // deleteAll removes keys, in one step per group, and returns how many existed.

@@ -59,5 +59,12 @@ func (w ownWrites) growth() int64 {
 		return 0
 	}
 	created, removed := w.tx.KeyChanges()
-	return int64(len(w.db.Names(w.scope.filter(created))) - len(w.db.Names(w.scope.filter(removed))))
+	growth := w.count(created...) - w.count(removed...)
+	for key := range w.tx.Listed {
+		growth -= w.count(key)
+	}
+	return int64(growth)
 }
+
+// count returns how many keys belong to the database and the scope.
+func (w ownWrites) count(keys ...[]byte) int { return len(w.db.Names(w.scope.filter(keys))) }

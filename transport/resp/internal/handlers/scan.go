@@ -71,8 +71,8 @@ func Scan(c *Client, q command.Request, r *wire.Reply) error {
 	}
 	ctx, cancel := c.limited()
 	defer cancel()
-	wanted := c.gather()
-	defer wanted.Memory.Set(0)
+	wanted := r.Gather()
+	defer wanted.Release()
 	scanner, own, err := newScanner(c, q.DB)
 	if err != nil {
 		return err
@@ -95,6 +95,9 @@ func Scan(c *Client, q command.Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
+	if own.tx != nil {
+		own.tx.SetScanning(next != 0)
+	}
 	r.Array(2)
 	r.Text(strconv.FormatUint(uint64(next), 10))
 	r.Gathered(wanted)
@@ -103,21 +106,21 @@ func Scan(c *Client, q command.Request, r *wire.Reply) error {
 
 // Keys is KEYS pattern.
 func Keys(c *Client, q command.Request, r *wire.Reply) error {
-	ctx, cancel := c.limited()
+	ctx, cancel := c.limitedAs(true)
 	defer cancel()
 	scanner, own, err := newScanner(c, q.DB)
 	if err != nil {
 		return err
 	}
 	pattern := glob.CompileForKeys(q.Args[0])
-	wanted := c.gather()
-	defer wanted.Memory.Set(0)
+	wanted := r.Gather()
+	defer wanted.Release()
 	if !pattern.Never {
 		wanted.Add(q.DB.Names(own.created()), pattern.Match)
 		if err := scanner.Each(ctx, q.DB.Under(glob.LiteralPrefix(q.Args[0])), func(keys [][]byte) error {
 			wanted.Add(q.DB.Names(own.remaining(keys)), pattern.Match)
 			if wanted.Over {
-				return wire.LongAnswer(wanted.Most)
+				return wanted.Overflow()
 			}
 			return nil
 		}); err != nil {
@@ -214,8 +217,8 @@ func GetKeysInSlot(c *Client, q command.Request, r *wire.Reply) error {
 	case slot < 0 || slot >= keyslot.Count || limit < 0:
 		return wire.Error("ERR Invalid slot or number of keys")
 	}
-	names := c.gather()
-	defer names.Memory.Set(0)
+	names := r.Gather()
+	defer names.Release()
 	all := func([]byte) bool { return true }
 	err := visitSlot(c, uint16(slot), limit, func(name []byte) { names.Add([][]byte{name}, all) })
 	r.Gathered(names)

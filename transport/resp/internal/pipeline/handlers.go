@@ -34,6 +34,7 @@ func (p *Pipeline) serve(u *unit) {
 	p.beginTracking([]*unit{u})
 	p.takeStages()
 	r := p.NewReply(p.session.Proto())
+	r.MaySpoolLists = true
 	defer r.Release()
 	err := p.runHandler(u, &r)
 	r.Memory.Set(0)

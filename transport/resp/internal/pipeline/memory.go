@@ -38,7 +38,11 @@ func (p *Pipeline) withMemory(job *exec.Job, attempt func() (needed int64)) erro
 		if err != nil {
 			return err
 		}
+		before := needed
 		needed = attempt()
+		if needed > before { // it has come further
+			deadline = time.Now().Add(budget.MaxWait)
+		}
 		extra = needed / 2 // it grows step by step, and must not run again for each
 	}
 	if needed > 0 {

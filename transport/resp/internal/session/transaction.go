@@ -25,7 +25,8 @@ type Transaction struct {
 	Failures map[int]error // of the last run, by the position in Commands
 	Lasting  bool          // a command cannot be undone
 
-	longBytes int // the part of Bytes in long values
+	longBytes int                           // the part of Bytes in long values
+	deletes   struct{ commands, bytes int } // DEL and UNLINK have a limit of their own
 	open      bool
 	dropped   bool // see DropQueue
 	watched   map[string]*watchedKey
@@ -81,7 +82,15 @@ func (s *Session) Queue(q command.Request) error {
 	if long > wire.MaxLongValues {
 		return wire.Error(fmt.Sprintf("ERR the transaction is too long: the limit is %d bytes of long values", wire.MaxLongValues))
 	}
-	if len(t.Commands) == maxQueued || size-long > maxQueuedBytes {
+	deletes := t.deletes
+	if q.Has(command.Deletes) {
+		deletes.commands++
+		deletes.bytes += size - t.Bytes
+	}
+	if deletes.bytes > wire.MaxDeletes {
+		return wire.Error(fmt.Sprintf("ERR the transaction is too long: the limit is %d bytes of DEL and UNLINK", wire.MaxDeletes))
+	}
+	if len(t.Commands)-deletes.commands == maxQueued || size-long-deletes.bytes > maxQueuedBytes {
 		return wire.Error(fmt.Sprintf("ERR the transaction is too long: the limits are %d commands and %d bytes", maxQueued, maxQueuedBytes))
 	}
 	db, err := q.NextDB()
@@ -92,6 +101,7 @@ func (s *Session) Queue(q command.Request) error {
 	t.DB = db
 	t.Bytes = size
 	t.longBytes = long
+	t.deletes = deletes
 	s.showTransaction()
 	return nil
 }

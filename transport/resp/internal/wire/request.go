@@ -17,6 +17,8 @@ import (
 const (
 	// maxArgs is the maximum number of arguments of a command, with its name: a million pairs, and options.
 	maxArgs = 1<<21 + 16
+	// MaxDeletes is the maximum size of a DEL or UNLINK in bytes, and of those in a transaction. It is the query buffer of Redis.
+	MaxDeletes = 1 << 30
 	// MaxArg is the maximum size of an argument, in bytes. That of RESTORE has dumpOverhead more, for the longest string.
 	MaxArg       = op.MaxLongString
 	dumpOverhead = 64
@@ -107,7 +109,7 @@ func (r *Reader) Accept(args [][]byte, size int) {
 
 // array reads a command in the form that programs send: an array of bulk strings.
 func (r *Reader) array() ([][]byte, error) {
-	count, err := r.number("too big mbulk count string", "invalid multibulk length", maxArgs)
+	count, err := r.number("too big mbulk count string", "invalid multibulk length", MaxDeletes/ArgCost)
 	if err != nil || count <= 0 {
 		return nil, err
 	}
@@ -122,6 +124,9 @@ func (r *Reader) array() ([][]byte, error) {
 			return nil, err
 		}
 		args = append(args, arg)
+		if count > maxArgs && !isDelete(args[0]) {
+			return nil, breach("invalid multibulk length: the limit is %d", maxArgs)
+		}
 		if r.shortage != nil {
 			clear(args[1:])
 			args = args[:1]
@@ -175,6 +180,11 @@ func isRestore(args [][]byte) bool {
 	return len(args) > 0 && (bytes.EqualFold(args[0], []byte("restore")) || bytes.EqualFold(args[0], []byte("restore-asking")))
 }
 
+// isDelete reports whether a command only deletes the keys that it names.
+func isDelete(name []byte) bool {
+	return bytes.EqualFold(name, []byte("del")) || bytes.EqualFold(name, []byte("unlink"))
+}
+
 // count adds an argument of n bytes to the size of the command.
 func (r *Reader) count(n int) error {
 	before := r.Size
@@ -183,7 +193,9 @@ func (r *Reader) count(n int) error {
 		r.long += n
 	}
 	switch {
-	case r.Size-r.long > MaxRequest:
+	case r.Size-r.long > MaxDeletes:
+		return breach("invalid bulk length: the limit is %d bytes for DEL and UNLINK", MaxDeletes)
+	case r.Size-r.long > MaxRequest && !isDelete(r.arrived[0]):
 		return breach("invalid bulk length: the limit is %d bytes for a command", MaxRequest)
 	case r.long > MaxLongValues:
 		return breach("invalid bulk length: the limit is %d bytes for the long values of a command", MaxLongValues)

@@ -70,7 +70,7 @@ func TestBreachesOfTheProtocolAreNamed(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct{ sent, want string }{
 		"count is no number":    {"*x\r\n", "invalid multibulk length"},
-		"count over the limit":  {fmt.Sprintf("*%d\r\n", maxArgs+1), "invalid multibulk length"},
+		"count over the limit":  {fmt.Sprintf("*%d\r\n$4\r\nMGET\r\n", maxArgs+1), "invalid multibulk length"},
 		"count without end":     {"*" + strings.Repeat("1", maxHead), "too big mbulk count string"},
 		"no bulk":               {"*1\r\n:1\r\n", "expected '$', got ':'"},
 		"a line break for bulk": {"*1\r\n\n", `expected '$', got '\x0a'`},

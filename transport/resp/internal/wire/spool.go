@@ -13,11 +13,18 @@ import (
 // spoolWindow is how many bytes of such a value are in memory at a time.
 const spoolWindow = 4 << 20
 
+// maxSpooled is how many files a reply may have.
+const maxSpooled = MaxLongValues / gatheredInMemory
+
 // spooledValue is missing in Reply.B.
 type spooledValue struct {
 	at   int // its position there
 	size int
 	file *os.File
+
+	// Of a list, see NextPart.
+	parts []int
+	read  int
 }
 
 // spool appends a long string through a file, unless it belongs into memory. fill copies its bytes from a position on.
@@ -59,7 +66,9 @@ func (r *Reply) Truncate(n int) {
 	r.B = r.B[:n]
 	for last := len(r.spooled) - 1; last >= 0 && r.spooled[last].at > n; last-- {
 		_ = r.spooled[last].file.Close() // nobody needs its bytes
-		r.long -= r.spooled[last].size
+		if r.spooled[last].parts == nil {
+			r.long -= r.spooled[last].size
+		}
 		r.spooled = r.spooled[:last]
 	}
 }
@@ -68,7 +77,7 @@ func (r *Reply) Truncate(n int) {
 func (r *Reply) Release() {
 	r.Truncate(0)
 	r.Memory.Set(0)
-	*r = Reply{Proto: r.Proto, Most: r.Most, Memory: r.Memory, MaySpool: r.MaySpool}
+	*r = Reply{Proto: r.Proto, Most: r.Most, Memory: r.Memory, MaySpool: r.MaySpool, MaySpoolLists: r.MaySpoolLists}
 }
 
 // SpooledReply is a whole reply with values in files. It must be closed.

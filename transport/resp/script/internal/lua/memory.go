@@ -63,6 +63,18 @@ func (s *State) MemoryUsed() int { return s.heap.used }
 // RaiseMemory lets the present run have more bytes.
 func (s *State) RaiseMemory(bytes int) { s.limits.Memory += bytes }
 
+// Lender may give a run memory beyond its limit.
+type Lender interface {
+	// Borrow returns by how many bytes the limit rises.
+	Borrow(lacking int) int
+}
+
+// Expect ends the run unless so many further bytes fit.
+func (s *State) Expect(bytes int) { s.collectFor(bytes) }
+
+// ListSize returns the memory of a list of n strings, without their bytes.
+func ListSize(n int) int { return n * (valueSize + textSize) }
+
 // Collect takes a census.
 func (s *State) Collect() { s.collectFor(0) }
 
@@ -74,8 +86,11 @@ func (s *State) makeRoom(bytes int) {
 
 // collectFor takes a census, and ends the run unless further bytes fit.
 func (s *State) collectFor(bytes int) {
-	limit := s.limits.Memory
 	s.heap.used = s.liveBytes()
+	if lacking := bytes - (s.limits.Memory - s.heap.used); lacking > 0 && s.limits.Lender != nil {
+		s.RaiseMemory(s.limits.Lender.Borrow(lacking))
+	}
+	limit := s.limits.Memory
 	if bytes > limit-s.heap.used {
 		s.Abort(ErrMemory)
 	}
