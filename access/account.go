@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Account is a user as the cluster map has it. The zero rights are none.
@@ -90,11 +92,13 @@ const (
 	maxPrefix   = 1024 // bytes
 )
 
+func isInvisible(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
+
 // Check returns what is wrong with an account, or nil.
 func (a Account) Check() error {
 	switch {
-	case a.Name == "" || len(a.Name) > maxName || strings.ContainsFunc(a.Name, func(r rune) bool { return r <= ' ' || r > '~' || r == ':' }):
-		return fmt.Errorf("the name %.80q must have 1 to %d visible ASCII characters, without a colon", a.Name, maxName)
+	case a.Name == "" || len(a.Name) > maxName || !utf8.ValidString(a.Name) || strings.ContainsFunc(a.Name, isInvisible):
+		return fmt.Errorf("the name %.80q must have 1 to %d bytes of visible characters in UTF-8", a.Name, maxName)
 	case len(a.Secrets) > MaxSecrets:
 		return fmt.Errorf("%d secrets are over the limit, %d", len(a.Secrets), MaxSecrets)
 	case len(a.Grants) > MaxGrants:

@@ -89,8 +89,8 @@ func (m Map) withMissingUsers(users []access.Account) (next Map, added []access.
 			if _, known := m.findUser(a.Name); known || taken[a.Name] || a.Administers() != administers {
 				continue
 			}
-			if err := a.Check(); err != nil {
-				return m, nil, refuse("user", "%v", err)
+			if err := m.checkAccount(a); err != nil {
+				return m, nil, err
 			}
 			taken[a.Name] = true
 			next.Users = append(next.Users, a)

@@ -54,11 +54,23 @@ func accountBytes(a *access.Account) int {
 	return size
 }
 
+// checkAccount also refuses a name that an older node would refuse.
+func (m Map) checkAccount(a access.Account) error {
+	if err := a.Check(); err != nil {
+		return refuse("user", "%v", err)
+	}
+	isNew := func(r rune) bool { return r == ':' || r > '~' }
+	if strings.ContainsFunc(a.Name, isNew) && !compat.At(m.FeatureLevel).AnyUserName {
+		return refuse("user", "the name %q must be ASCII without a colon, until you run ringraft cluster upgrade", a.Name)
+	}
+	return nil
+}
+
 // WithUser adds a user, or changes the one with this name. The user keeps the newest secrets of those before, unless they are
 // revoked. If the cluster has users, one of them is always an administrator.
 func (m Map) WithUser(a access.Account, revoke bool) (Map, error) {
-	if err := a.Check(); err != nil {
-		return m, refuse("user", "%v", err)
+	if err := m.checkAccount(a); err != nil {
+		return m, err
 	}
 	i, found := m.findUser(a.Name)
 	if found && !revoke {

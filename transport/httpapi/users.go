@@ -3,6 +3,7 @@ package httpapi
 import (
 	"errors"
 	"net/http"
+	"strings"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/certs"
@@ -35,6 +36,9 @@ func (c *call) identify() (*access.User, *problem) {
 			return u, nil
 		}
 		return nil, &problem{status: http.StatusUnauthorized, kind: "unauthorized", field: "Authorization", detail: "this cluster has users: send a name and a secret"}
+	}
+	if !c.server.cfg.Users.Has(name) { // the header ends the name at its first colon
+		name = strings.ReplaceAll(name, "%3A", ":")
 	}
 	u, err := c.server.cfg.Users.LoginFrom(c.request.Context(), c.request.RemoteAddr, name, secret)
 	switch {
