@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-
-	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // Slots returns the slots that have items, ascending. The cache must not change during the
@@ -56,7 +54,12 @@ type place struct {
 	node uint32
 }
 
-func byHash(a, b place) int { return cmp.Or(cmp.Compare(a.hash, b.hash), bytes.Compare(a.key, b.key)) }
+func byHash(a, b place) int {
+	if a.hash != b.hash {
+		return cmp.Compare(a.hash, b.hash)
+	}
+	return bytes.Compare(a.key, b.key)
+}
 
 // chain returns the nodes of a leaf and of those behind it.
 func (c *Cache) chain(l *leaf) iter.Seq[uint32] {
@@ -94,7 +97,10 @@ func (c *Cache) Page(slot uint16, others bool, after, prefix []byte, limit, look
 		start.hash = c.hash(after)
 	}
 	limit = max(limit, 1)
-	var places []place // kept for its memory
+	unwanted := func(p place) bool {
+		return (c.nodes.at(p.node).kind() > OwnKinds) != others || !bytes.HasPrefix(p.key, prefix)
+	}
+	memory := make([]place, 0, len(leaf{}.nodes))
 	first := int(start.hash >> (64 - d.depth))
 	for at := first; at < d.entries(); {
 		if len(next) > 0 && looked >= look {
@@ -106,11 +112,15 @@ func (c *Cache) Page(slot uint16, others bool, after, prefix []byte, limit, look
 			_, at = d.span(head.prefix, head.depth)
 			continue
 		}
-		places = c.after(reuse.Empty(places), head, start)
-		for _, p := range places {
+		places := c.placesOf(memory, head)
+		if all := len(places); (at > first || len(after) == 0) && looked+all < look { // the page can only end at a wanted key
+			places = slices.DeleteFunc(places, unwanted)
+			looked += all - len(places)
+		}
+		for _, p := range c.after(places, start) {
 			looked++
 			next = p.key
-			if (c.nodes.at(p.node).kind() > OwnKinds) == others && bytes.HasPrefix(p.key, prefix) {
+			if !unwanted(p) {
 				page = append(page, c.ref(p.node))
 			}
 			if len(page) == limit {
@@ -133,16 +143,20 @@ func (c *Cache) without(head *leaf, others bool) (n int) {
 	return n
 }
 
-// after appends the places of a leaf, and of those behind it, that come after start,
-// sorted.
-func (c *Cache) after(places []place, head *leaf, start place) []place {
+// placesOf appends the places of a leaf, and of those behind it, without their hashes.
+func (c *Cache) placesOf(places []place, head *leaf) []place {
 	for n := range c.chain(head) {
-		p := place{key: c.key(n), node: n}
-		p.hash = c.hash(p.key)
-		if len(p.key) > 0 && byHash(start, p) < 0 {
-			places = append(places, p)
-		}
+		places = append(places, place{key: c.key(n), node: n})
 	}
+	return places
+}
+
+// after returns the places that come after start, sorted.
+func (c *Cache) after(places []place, start place) []place {
+	for i := range places {
+		places[i].hash = c.hash(places[i].key)
+	}
+	places = slices.DeleteFunc(places, func(p place) bool { return len(p.key) == 0 || byHash(start, p) >= 0 })
 	slices.SortFunc(places, byHash)
 	return places
 }
