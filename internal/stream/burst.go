@@ -24,6 +24,8 @@ const keptBuffer = 256 << 10
 type BurstWriter struct {
 	// Account is told how fast the peer reads. It may be nil. Set it before the first use.
 	Account *budget.Account
+	// Needed is called at each Signal, so that the owner can start Run only then. It may be nil, and must not block.
+	Needed func()
 
 	socket  *Socket
 	timeout time.Duration // for a write that makes no progress
@@ -49,6 +51,9 @@ func NewBurstWriter(socket *Socket, timeout time.Duration, take Take) *BurstWrit
 
 // Signal tells the writer that there is something to write. It does not block.
 func (w *BurstWriter) Signal() {
+	if w.Needed != nil {
+		w.Needed()
+	}
 	select {
 	case w.wake <- struct{}{}:
 	default:

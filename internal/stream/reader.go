@@ -16,6 +16,8 @@ const (
 	BlockSize = 16 << 10
 	// minRead is the least room, in bytes, that is worth a read into a block.
 	minRead = 2 << 10
+	// firstBlock is the size of the block until a peer needs more. Many connections send only a few short messages.
+	firstBlock = minRead + 1<<10
 	// LongStep is the first memory for a message that is longer than a block. It doubles as bytes
 	// arrive. So a peer that announces much and sends little costs at most twice what it has sent.
 	LongStep = 64 << 10
@@ -285,12 +287,18 @@ func (r *Reader) reserve(n int) {
 		reuse.Poison(r.block[:r.r])
 		r.r, r.w = 0, 0
 	}
-	if len(r.block)-r.w >= minRead && len(r.block)-r.r >= n {
+	if r.block == nil {
+		r.block = make([]byte, firstBlock)
+		r.kept = r.keep
+	}
+	small := len(r.block) < BlockSize
+	outgrown := small && r.full
+	if !outgrown && len(r.block)-r.w >= minRead && len(r.block)-r.r >= n {
 		return
 	}
 	block := r.block
-	if r.kept || block == nil {
-		if r.within { // otherwise it replaces the old block, which the cost of the connection covers
+	if r.kept || small {
+		if r.kept && r.within { // otherwise it replaces the old block, which the cost of the connection covers
 			r.Hold(BlockSize)
 		}
 		block = make([]byte, BlockSize)
