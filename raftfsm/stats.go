@@ -153,7 +153,7 @@ func (f *FSM) Use() sizing.GroupUse {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	ev := &f.state.evictor
-	use := sizing.GroupUse{Committed: ev.committedBytes(), Pending: ev.usage().Total() - ev.committedBytes()}
+	use := sizing.GroupUse{Limit: f.state.settings.MaxBytes, Committed: ev.committedBytes(), Pending: ev.usage().Total() - ev.committedBytes()}
 	if !f.state.records.follows() {
 		use.Evictable = ev.records.partitions.Evictable()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/redis/redisconf"
 	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport"
@@ -81,7 +82,7 @@ func (n *Node) openPrivateFronts(node *startup.Node) (fronts, error) {
 
 func (n *Node) plannedFront() *startup.Front {
 	if n.cfg.plan == nil {
-		return new(startup.Front)
+		return &startup.Front{Directives: redisconf.NewRuntime(nil, nil)}
 	}
 	return &n.cfg.plan.Front
 }

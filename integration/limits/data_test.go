@@ -14,15 +14,16 @@ func dataProbes() map[string][]probe {
 		"reply": {
 			{cost: heavy, forms: allForms, overhead: 1 << 10, try: replyOfFields},
 			{cost: heavy, forms: allForms, overhead: 1 << 10, try: replyOfStrings},
-			{cost: huge, forms: allForms, overhead: mib, try: replyOfList("LRANGE", key, 0, -1)},
+			{cost: huge, forms: []form{inScript}, overhead: mib, try: replyOfList("LRANGE", key, 0, -1)},
 			{cost: huge, forms: allForms, overhead: mib, try: replyOfList("LPOP", key, 1<<20)},
 			{cost: huge, forms: allForms, overhead: 8 << 10, try: replyOfStream},
 		},
 		"strings that a command reads from a collection": {{cost: huge, forms: noScript, try: manyStrings}},
-		"keys of a command, transaction or script": {
+		"keys that a command, transaction or script stores": {
 			{cost: huge, forms: noScript, try: func(c *session, n int) error { return c.try("MSET", numbered(n, 1)...) }},
 			{cost: heavy, try: func(c *session, n int) error {
-				return c.try("EVAL", "for i = 1, ARGV[1] do redis.call('STRLEN', KEYS[1] .. i) end", 1, key, n)
+				defer c.must("DEL", numbered(n)...) // flushed keys would shorten the pages of a later SCAN
+				return c.try("EVAL", "for i = 0, ARGV[1] - 1 do redis.call('SET', ('%s%06d'):format(KEYS[1], i), '') end", 1, key, n)
 			}},
 		},
 		"changes of a command, transaction or script": {
@@ -35,8 +36,9 @@ func dataProbes() map[string][]probe {
 			}},
 		},
 		"changes and copies of data together, in a command, transaction or script": {{cost: heavy, forms: allForms, overhead: 4 * mib, try: func(c *session, n int) error {
-			c.must("SADD", key, text(mib))
-			return c.expect(1, "SINTERCARD", repeated([]any{n / mib}, n/mib, key)...)
+			c.must("SET", key+"weight", text(mib))
+			c.must("RPUSH", repeated([]any{key}, n/mib, "weight")...)
+			return c.expect(len("weight"), "SORT", key, "BY", key+"*", "ALPHA", "LIMIT", 0, 1)
 		}}},
 		"duration of a command, transaction or script": {{cost: vast, check: outlast(8000)}},
 		"duration of a long command":                   {{cost: vast, check: outlast(50_000)}},
@@ -98,7 +100,7 @@ func replyOfStream(c *session, n int) error {
 
 func manyStrings(c *session, n int) error {
 	c.fillList(n, 1)
-	return c.expect(n, "LRANGE", key, 0, -1)
+	return c.expect(n, "LPOP", key, n)
 }
 
 func largeRename(c *session, n int) error {

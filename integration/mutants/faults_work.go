@@ -27,7 +27,7 @@ var workFaults = []fault{
 	// The executor, and the order of pipelines.
 	{
 		name: "noguard", what: "A script is committed though a string that it has read has changed.",
-		edits: []edit{{"if e.read {\n\t\t\ttxn.Compares", "if e.read && e.Tree {\n\t\t\ttxn.Compares"}},
+		edits: []edit{{"if t.mustCompare(e) {\n\t\t\ttxn.Compares", "if t.mustCompare(e) && e.Tree {\n\t\t\ttxn.Compares"}},
 		nets:  []net{{"TestSimRedisProgramsHold"}},
 	},
 	{

@@ -9,9 +9,8 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/redisconn"
 )
 
-// newerCommands came with Redis 7.2 and 7.4. The Redis of the tests has all older ones.
-const newerCommands = `waitaof client|no-touch client|setinfo cluster|myshardid
-	hexpire hpexpire hexpireat hpexpireat httl hpttl hexpiretime hpexpiretime hpersist`
+// isWait reports whether a command is in @blocking only in Redis. Users of earlier releases with -@blocking must keep it.
+func isWait(name string) bool { return name == "wait" || name == "waitaof" }
 
 // TestRedisCommandsExistOrAreListedAsMissing, and are in the ACL categories that Redis has them in.
 func TestRedisCommandsExistOrAreListedAsMissing(t *testing.T) {
@@ -21,7 +20,7 @@ func TestRedisCommandsExistOrAreListedAsMissing(t *testing.T) {
 		return slices.DeleteFunc(strings.Fields(c.Must(t, args...)), func(line string) bool { return line[0] == '*' || line[0] == '$' })
 	}
 	all := names(theirs, "COMMAND", "LIST")
-	for _, name := range append(strings.Fields(newerCommands), all...) {
+	for _, name := range all {
 		// A rule can name the commands that exist, and those of the list. The last word fails, so no user is made.
 		if got := ours.Must(t, "ACL", "SETUSER", "u", "-"+name, "stop"); !strings.Contains(got, "'stop'") {
 			t.Errorf("%s: add it to the missing commands in docs/reference/redis-commands.md and transport/resp/internal/admin/missing.go: %q", name, got)
@@ -31,7 +30,8 @@ func TestRedisCommandsExistOrAreListedAsMissing(t *testing.T) {
 	for _, category := range names(theirs, "ACL", "CAT") {
 		here, there := names(ours, "ACL", "CAT", category), names(theirs, "ACL", "CAT", category)
 		for _, name := range served {
-			if got, want := slices.Contains(here, name), slices.Contains(there, name); got != want && slices.Contains(all, name) {
+			want := slices.Contains(there, name) && (category != "blocking" || !isWait(name))
+			if got := slices.Contains(here, name); got != want && slices.Contains(all, name) {
 				t.Errorf("%s is in @%s: %v, in Redis: %v", name, category, got, want)
 			}
 		}

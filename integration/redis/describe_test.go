@@ -37,7 +37,11 @@ func TestCommandsAreDescribedAsInRedis(t *testing.T) {
 			if !shared {
 				continue
 			}
-			if got, want := outline(description), outline(expected); got != want {
+			want := outline(expected)
+			if isWait(name) {
+				want = strings.Replace(want, " +@blocking", "", 1)
+			}
+			if got := outline(description); got != want {
 				t.Errorf("RESP%s:\n got %s\nwant %s", proto, got, want)
 			}
 			if name != "pfmerge" { // Redis finds no key if it has no source

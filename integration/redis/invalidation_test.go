@@ -250,6 +250,7 @@ func TestLongListsAreThoseOfRedis(t *testing.T) {
 	for _, command := range []string{
 		"LRANGE list 1 -2", "ZRANGE sorted 0 -1 REV WITHSCORES", "ZREVRANGE sorted -69000 90000", "HGETALL hash", "HKEYS hash", "HVALS hash",
 		"SMEMBERS a", "SUNION a few b none", "SINTER a b", "SDIFF a few b",
+		"ZRANGEBYSCORE sorted (5 69000 WITHSCORES", "ZREVRANGEBYSCORE sorted +inf 3", "ZRANGE sorted (69999 -inf BYSCORE REV",
 	} {
 		words := redis.Args{}.AddFlat(strings.Fields(command))
 		_ = ours.Send("MULTI") // see must

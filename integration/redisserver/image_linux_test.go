@@ -33,7 +33,7 @@ func (s *site) stubRingraft() {
 
 func TestEntryPointChoosesTheProgram(t *testing.T) {
 	s := newImage(t)
-	s.exec(s.path("bin/entrypoint"), "redis-server", "--version").exits(true, "Redis server v=7.2")
+	s.exec(s.path("bin/entrypoint"), "redis-server", "--version").exits(true, "Redis server v=7.4")
 	s.stubRingraft()
 	run := func(args, want string) { s.exec(s.path("bin/entrypoint"), strings.Fields(args)...).exits(true, want) }
 	for _, args := range []string{"server", "server --insecure", "cluster status", "set k v", "--version", "--timeout 5s -o=json get k", "servr"} {

@@ -3,6 +3,7 @@ package sizing
 // GroupUse is what a replica has in memory, in logical bytes.
 type GroupUse struct {
 	Group     uint64
+	Limit     int64 // with its loan
 	Committed int64
 	Evictable int64   // the part of Committed that the policy lets go
 	Pending   int64   // of unfinished writes, which evict nothing by themselves

@@ -34,10 +34,28 @@ type Front struct {
 	Dump    Dump
 	ACLFile ACLFile // nil without the directive aclfile
 	// Renamed has the new names of commands, or "" for those that clients cannot use. All are in lower case.
-	Renamed map[string]string
-	// MinReplicas is how many other nodes must be reachable for a write.
-	MinReplicas int
+	Renamed    map[string]string
+	Directives Directives
 }
+
+// Directives are those of redis.conf that are no settings of the cluster or the node. redisconf.Runtime documents the methods.
+type Directives interface {
+	Check(name, value string) (known bool, err error)
+	Set(name, value string) (needless bool)
+	Values() map[string]string
+	Unsaved() []string
+	// MinReplicas is how many other nodes must be reachable for a write.
+	MinReplicas() int
+}
+
+// NoDirectives knows none.
+type NoDirectives struct{}
+
+func (NoDirectives) Check(_, _ string) (bool, error) { return false, nil }
+func (NoDirectives) Set(_, _ string) bool            { return true }
+func (NoDirectives) Values() map[string]string       { return nil }
+func (NoDirectives) Unsaved() []string               { return nil }
+func (NoDirectives) MinReplicas() int                { return 0 }
 
 // Dump is the file that SAVE writes. Any goroutine may use it.
 type Dump interface {

@@ -21,6 +21,18 @@ func withAdministrator(t *testing.T) (admin *testClient, addr string) {
 	return admin, addr
 }
 
+func TestUserNamesHaveAnyVisibleCharacters(t *testing.T) {
+	t.Parallel()
+	admin, addr := withAdministrator(t)
+	for _, name := range []string{"app:shop", "café"} {
+		admin.want("ACL SETUSER "+name+" on nopass ~* +@all", "+OK")
+		c := dial(t, addr)
+		c.want("AUTH "+name+" anything", "+OK")
+		c.want("ACL WHOAMI", name)
+	}
+	admin.wantPrefix("ACL SETUSER a\u202eb on", "-ERR")
+}
+
 func TestRulesAreEnforced(t *testing.T) {
 	t.Parallel()
 	admin, addr := withAdministrator(t)

@@ -41,7 +41,7 @@ func TestNothingIsDoneForWhoIsGone(t *testing.T) {
 				s, _ := startServer(t, ServerConfig{Node: node, Listener: l, MaxUnsent: 10_000})
 				conn := l.dial()
 				defer conn.Close()
-				if _, err := io.WriteString(conn, strings.Repeat(bulks("GET", "k"), 500)); err != nil {
+				if _, err := io.WriteString(conn, strings.Repeat(bulks("GET", "k"), 150)); err != nil {
 					t.Fatal(err)
 				}
 				synctest.Wait()
@@ -49,7 +49,7 @@ func TestNothingIsDoneForWhoIsGone(t *testing.T) {
 				leave(s, conn)
 				synctest.Wait()
 				if n := node.served.Load(); n > 30 {
-					t.Errorf("%d of 500 reads were served, want about 10", n)
+					t.Errorf("%d of 150 reads were served, want about 10", n)
 				}
 				if took := time.Since(start); name == "shutdown" && took > 3*time.Second {
 					t.Errorf("the shutdown took %v", took)

@@ -95,7 +95,7 @@ func (c *conn) Audience() pubsub.Audience { return c.port.audience() }
 // Disconnect implements pubsub.Subscriber. The client gets the messages in front of the gap, and no error, which libraries do not expect.
 func (c *conn) Disconnect(reason string) {
 	if c.server.gaps.Allow() {
-		c.log.Warn("subscribers are disconnected, because they may have missed messages", "reason", reason)
+		c.log().Warn("subscribers are disconnected, because they may have missed messages", "reason", reason)
 	}
 	c.GiveUp()
 }

@@ -54,6 +54,7 @@ func memoryCommands() []subcommand {
 	return []subcommand{
 		{"usage", -3, ofHandlers(handlers.MemoryUsage)},
 		{"stats", 2, ofAdmin(admin.MemoryStats)},
+		{"purge", 2, ofAdmin(admin.MemoryPurge)},
 		{"doctor", 2, func(_ *conn, _ command.Request, r *wire.Reply) error { r.Verbatim("Nothing to say."); return nil }},
 	}
 }

@@ -302,7 +302,7 @@ func (c *conn) refuseUnknown(args [][]byte) {
 	}
 	c.session.Closing = true
 	if c.server.intruders.Allow() {
-		c.log.Warn("connection closed: it sent an HTTP request, perhaps a web page's that attacks this node", "word", string(args[0]))
+		c.log().Warn("connection closed: it sent an HTTP request, perhaps a web page's that attacks this node", "word", string(args[0]))
 	}
 }
 

@@ -213,7 +213,7 @@ func TestATransactionCannotMakeReplicasCopyWithoutBound(t *testing.T) {
 	t.Parallel()
 	c := connect(t, newTestNode(t))
 	got := c.eval("EVAL", `for i = 1, 200 do for page = 1, 100 do redis.call("setbit", i, 80000 * page, 1) end end`, "0")
-	if !strings.Contains(got, "changes more than") {
+	if !strings.Contains(got, "changes too much") {
 		t.Errorf("got %q, want a refusal", got)
 	}
 	c.want("DBSIZE", ":0")

@@ -21,7 +21,7 @@ const (
 	// usefulReads is after how many reads a loan has saved more than it has cost.
 	usefulReads = 8
 	// A connection waits by itself so many times before it tries a loan. Each useless loan doubles that.
-	firstBackoff, maxBackoff = 2, 1024
+	firstBackoff, maxBackoff = usefulReads, 1024
 	// turnReads is how many reads a connection gets in a row. A bulk load would hold up the loop's other connections.
 	turnReads = 3
 )
@@ -92,7 +92,7 @@ func (l *lender) lend() {
 	c.input.noteLent(l.lastRead)
 	expired, err := l.loan.Run(loanTerm, c.input.drained)
 	if err != nil {
-		c.log.Debug("no event loop for this connection", "err", err)
+		c.log().Debug("no event loop for this connection", "err", err)
 	}
 	switch {
 	case l.progress != pipeline.Ready:

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/redis/redisconf"
+	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 )
 
@@ -90,6 +92,30 @@ func TestSavingSucceedsOnlyIfWritesAreOnDisk(t *testing.T) {
 	if saved < before || saved > after {
 		t.Errorf("LASTSAVE is %d, want the server's start between %d and %d", saved, before, after)
 	}
+}
+
+func TestChangesOfRedis74(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.want("CLIENT KILL MAXAGE 86400 SKIPME no", ":0")
+	c.wantPrefix("BITCOUNT none x y", "-ERR value is not an integer")
+	c.want("BITPOS none 1 0 1 words", "-ERR syntax error")
+	c.wantEval("number", "return type(os.clock())", "0")
+	c.do("XADD log 1-1 a b")
+	c.want("XGROUP CREATE log readers $ ENTRIESREAD 9", "+OK")
+	if got := c.do("XINFO GROUPS log"); !strings.Contains(got, "entries-read :1 lag :0") {
+		t.Errorf("%s, want one entry read, and no lag", got)
+	}
+}
+
+func TestRunbooksCanTuneANode(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), RedisServer: &startup.Front{Directives: redisconf.NewRuntime(nil, nil)}})
+	c := dial(t, addr)
+	c.want("CONFIG SET appendonly no activedefrag yes maxmemory-samples 10", "+OK")
+	c.want("MEMORY PURGE", "+OK")
+	c.wantPrefix("CONFIG SET timeout 5 no-such-directive 1", "-ERR Unknown option")
+	c.want("CONFIG GET timeout", "[timeout 0]")
 }
 
 func TestMemoryStatsCountKeys(t *testing.T) {

@@ -3,7 +3,9 @@ package resp
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -174,7 +176,7 @@ func (p *port) completeView() (v *topology.View, err error) {
 		return nil, wire.Error("LOADING " + err.Error())
 	}
 	if s.roster == nil {
-		v = p.newView(s.survey.Roster(s.ctx, topology.GroupsWithSlots(s.cfg.Cluster.Map())))
+		v = p.newView(s.survey.Roster(s.ctx, slices.Sorted(maps.Keys(s.cfg.Cluster.GroupSlots()))))
 	} else {
 		if p.defaults.ClusterPort {
 			s.roster.AwaitFirstCards(s.serving) // until then, this node would name itself as the master of all its groups

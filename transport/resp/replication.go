@@ -229,7 +229,7 @@ func parseWaitTimeout(arg []byte) (time.Duration, error) {
 
 // checkReplicas refuses a write while fewer other nodes are reachable than min-replicas-to-write asks for.
 func (s *Server) checkReplicas(q command.Request) error {
-	least := s.cfg.RedisServer.MinReplicas
+	least := s.cfg.RedisServer.Directives.MinReplicas()
 	writes := q.Has(command.Write|command.Script) && !q.Has(command.ReadOnly)
 	if least == 0 || !writes || s.roles.monitor.HasReplicas(least) {
 		return nil

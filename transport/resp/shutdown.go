@@ -32,7 +32,7 @@ func shutdown(c *conn, q command.Request, _ *wire.Reply) error {
 	if dump := c.server.cfg.RedisServer.Dump; dump != nil && (given["save"] || given["nosave"]) {
 		dump.SetAtStop(given["save"])
 	}
-	c.log.Info("a client has sent SHUTDOWN", "user", c.admin.UserName())
+	c.log().Info("a client has sent SHUTDOWN", "user", c.admin.UserName())
 	c.server.cfg.Stopper.Stop()
 	return pipeline.ErrDismissed
 }

@@ -73,11 +73,11 @@ func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
 	export := backup.Export{Client: cluster, Saved: saved}
 	found, err := export.WriteDump(c.ctx, rdb.NewWriter(rawReplies{c.replies}, rdb.Redis))
 	if err != nil {
-		c.log.Warn("a dump for redis-cli is incomplete; try again", "err", err)
+		c.log().Warn("a dump for redis-cli is incomplete; try again", "err", err)
 		return nil
 	}
 	if note := found.NativeNote(); note != "" {
-		c.log.Warn("in a dump for redis-cli, " + note)
+		c.log().Warn("in a dump for redis-cli, " + note)
 	}
 	r.B = append(r.B, mark...)
 	return nil

@@ -202,7 +202,7 @@ func namesOf(key []byte) [][]byte {
 	return [][]byte{name}
 }
 
-// invalidationChannel is where clients with RESP2 get invalidations, on another connection.
+// invalidationChannel is where clients with RESP2 get invalidations, on the connection that REDIRECT names.
 const invalidationChannel = "__redis__:invalidate"
 
 // receiver is the tracking.Receiver of a connection.
@@ -221,7 +221,7 @@ func (m receiver) Invalidate(keys [][]byte) {
 		}
 	case label.Proto > 2:
 		to.Push(wire.NewPush("invalidate", keys))
-	case to != m.of && label.Subscribes():
+	case m.redirect != nil && label.Subscribes():
 		to.Push(wire.NewPush("message", invalidationChannel, keys))
 	}
 }

@@ -187,6 +187,16 @@ func TestTrackingOptions(t *testing.T) {
 	own.want("PING", "+PONG")
 }
 
+func TestAConnectionRedirectsToItself(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
+	c, other := dial(t, addr), dial(t, addr)
+	c.want("CLIENT TRACKING ON BCAST PREFIX page: REDIRECT "+c.do("CLIENT ID")[1:], "+OK")
+	c.want("SUBSCRIBE __redis__:invalidate", "[subscribe __redis__:invalidate :1]")
+	other.do("SET page:1 new")
+	c.gets("[message __redis__:invalidate [page:1]]")
+}
+
 // TestClientsWithRESP2HearOnAnotherConnection.
 func TestClientsWithRESP2HearOnAnotherConnection(t *testing.T) {
 	t.Parallel()

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 )
@@ -47,14 +48,24 @@ func TestRepeatedArgumentsTakeBoundedMemory(t *testing.T) {
 	c := dial(t, addr)
 	large := strings.Repeat("v", 2*op.MaxTxnBytes/1000)
 	c.want("SET k "+large, "+OK")
-	c.want("SADD s "+large, ":1")
 	c.want("RPUSH l"+strings.Repeat(" k", 1100), ":1100")
 	for _, command := range []string{
-		"SORT l BY * ALPHA LIMIT 0 1", "SORT l BY no" + strings.Repeat(" GET #", 2000), "SINTERCARD 1100" + strings.Repeat(" s", 1100),
+		"SORT l BY * ALPHA LIMIT 0 1", "SORT l BY no" + strings.Repeat(" GET #", 2000),
 	} {
 		if got := c.do(command); !strings.HasPrefix(got, "-ERR") {
 			t.Errorf("%.30s: %.30s, want an error", command, got)
 		}
+	}
+}
+
+// TestRepeatedSetsTakeBoundedMemory: sets may have any size, so the memory of clients is the bound.
+func TestRepeatedSetsTakeBoundedMemory(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), Memory: budget.New(32 << 20)})
+	c := dial(t, addr)
+	c.want("SADD s "+strings.Repeat("v", 200_000), ":1")
+	if got := c.do("SINTERCARD 1100" + strings.Repeat(" s", 1100)); !strings.Contains(got, "memory") {
+		t.Errorf("%.100s, want an error that names the memory", got)
 	}
 }
 

@@ -37,11 +37,11 @@ func (d *dumpFile) AtStop(nodes int) bool {
 	if chosen := d.atStop.Load(); chosen != nil {
 		return *chosen
 	}
-	return d.cfg.Files.SavePoints != "" && nodes == 1
+	return d.cfg.SavePoints() != "" && nodes == 1
 }
 
 func (d *dumpFile) Settings() map[string]string {
-	return map[string]string{"dir": d.cfg.Dir, "dbfilename": d.cfg.Files.Dump, "save": d.cfg.Files.SavePoints}
+	return map[string]string{"dir": d.cfg.Dir, "dbfilename": d.cfg.Files.Dump}
 }
 
 func (d *dumpFile) Write(ctx context.Context, c *client.Client) error {

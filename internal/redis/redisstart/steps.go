@@ -35,6 +35,8 @@ type Config struct {
 	Joins    bool // the node is not among those that form the cluster
 	Witness  bool // the node applies no Settings
 	Logger   *slog.Logger
+
+	SavePoints func() string // as CONFIG SET has left them
 }
 
 // Steps implements [startup.Steps].

@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	version = "7.2"
+	version = "7.4"
 	// variable is the environment variable with the path of the server.
 	variable = "RINGRAFT_ORACLE"
 )
 
-// Path returns the path of redis-server 7.2: $RINGRAFT_ORACLE, or else the one in the PATH. It skips the test if there is none, and
+// Path returns the path of redis-server 7.4: $RINGRAFT_ORACLE, or else the one in the PATH. It skips the test if there is none, and
 // fails it if the variable names another program.
 func Path(t testing.TB) string {
 	t.Helper()

@@ -10,6 +10,9 @@ const (
 	memoryPerElement = 256
 )
 
+// mostRaises is how many times the usual steps all elements together add. So a loop that reads one list for ever ends too.
+const mostRaises = 100
+
 // listHost is a Host whose replies can end with a list of any length.
 type listHost interface {
 	// Missing returns how many bytes of elements the last reply lacks.
@@ -22,7 +25,9 @@ type listHost interface {
 
 // beginList comes before the conversion of n elements. rest is the reply behind their head. It reports whether they come in parts.
 func (s *sandbox) beginList(n int, rest []byte) (inParts bool) {
-	s.state.RaiseSteps(n * stepsPerElement)
+	steps := min(n*stepsPerElement, mostRaises*int(s.supervisor.pool.steps)-s.raisedSteps)
+	s.raisedSteps += steps
+	s.state.RaiseSteps(steps)
 	s.memoryCredit += n * memoryPerElement
 	if n == 0 || len(rest) > 0 {
 		return false

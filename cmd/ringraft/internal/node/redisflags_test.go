@@ -54,7 +54,7 @@ func TestOnlyUnknownVariablesGetAWarning(t *testing.T) {
 		Environ:   func() []string { return environ },
 		LookupEnv: func(string) (string, bool) { return link, true },
 	}
-	warnOfUnknownVariables(con, newLogger(con, "warn", "text"))
+	warnOfUnknownVariables(con, newLogger(con, levelOf("warn"), "text"))
 	for text, want := range map[string]int{
 		"\n": 2, "hunter2": 0, `(did you mean RINGRAFT_REQUIREPASS?)" variable=RINGRAFT_REQUIRE_PASS`: 1, `ignored" variable=RINGRAFT_XYZ`: 1,
 	} {

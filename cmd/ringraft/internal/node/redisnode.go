@@ -25,6 +25,8 @@ type redisNode struct {
 	env  *cli.Context // the flags of the command server
 	cfg  server.Config
 	plan startup.Plan
+
+	directives *redisconf.Runtime
 }
 
 func (n *redisNode) alone() bool { return len(n.cfg.Init) == 1 && len(n.cfg.Join) == 0 }
@@ -49,13 +51,13 @@ func (n *redisNode) configure() error {
 	}
 	steps, err := redisstart.New(redisstart.Config{
 		Data: n.cfg.Data, Dir: dir, Port: n.port(), Files: n.conf.Files, Users: users, Settings: n.settings(),
-		Alone: n.alone(), Joins: n.joins(), Witness: n.cfg.Witness, Logger: n.cfg.Logger,
+		Alone: n.alone(), Joins: n.joins(), Witness: n.cfg.Witness, Logger: n.cfg.Logger, SavePoints: n.directives.SavePoints,
 	})
 	if err != nil {
 		return err
 	}
 	n.plan.Steps = steps
-	n.plan.Front = startup.Front{Dump: steps.Dump(), Renamed: n.conf.Renamed, MinReplicas: n.conf.MinReplicas}
+	n.plan.Front = startup.Front{Dump: steps.Dump(), Renamed: n.conf.Renamed, Directives: n.directives}
 	if n.conf.HasACLFile() {
 		password := n.cfg.RequirePass
 		n.plan.Front.ACLFile = steps.ACLFile(func() ([]redisconf.User, error) { return n.reloadUsers(password) })

@@ -14,6 +14,7 @@ type redisProcess struct {
 	parent     service.Parent
 	systemd    string // its socket, or ""
 	log        *slog.Logger
+	logLevel   slog.LevelVar
 	logsToFile bool
 	pidFile    string
 	wrotePID   bool
@@ -29,9 +30,10 @@ func (p *redisProcess) begin(cmd *console.Invocation, conf *redisconf.Config) er
 		}
 		p.logsToFile = true
 	}
-	level := cmd.CLI.String("log-level")
+	level := &p.logLevel
+	level.Set(levelOf(cmd.CLI.String("log-level")))
 	if conf.Has("loglevel") {
-		level = conf.LogLevel.String()
+		level.Set(conf.LogLevel)
 	}
 	format := cmd.CLI.String("log-format")
 	if conf.LogJSON {

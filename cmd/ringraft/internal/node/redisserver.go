@@ -119,7 +119,7 @@ func serveAsRedis(ctx context.Context, cmd *console.Invocation, conf *redisconf.
 	if len(conf.Needless) > 0 {
 		cfg.Logger.Info("these directives are needless here, and have no effect", "directives", strings.Join(conf.Needless, " "))
 	}
-	node := &redisNode{conf: conf, env: cmd.CLI, cfg: cfg}
+	node := &redisNode{conf: conf, env: cmd.CLI, cfg: cfg, directives: redisconf.NewRuntime(conf, &process.logLevel)}
 	if err := node.configure(); err != nil {
 		return err
 	}

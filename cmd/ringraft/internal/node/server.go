@@ -60,7 +60,7 @@ func runServer(ctx context.Context, cmd *console.Invocation, _ []string) error {
 			stop()
 		}()
 	}
-	cfg.Logger = newLogger(cmd.Console, cmd.CLI.String("log-level"), cmd.CLI.String("log-format"))
+	cfg.Logger = newLogger(cmd.Console, levelOf(cmd.CLI.String("log-level")), cmd.CLI.String("log-format"))
 	warnOfUnknownVariables(cmd.Console, cfg.Logger)
 	if strings.EqualFold(cmd.CLI.String("appendonly"), "no") {
 		cfg.Logger.Info("--appendonly no changes nothing: a node always logs its writes; see the setting durability")
@@ -84,12 +84,15 @@ func warnOfUnknownVariables(con *console.Console, log *slog.Logger) {
 	}
 }
 
-func newLogger(con *console.Console, level, format string) *slog.Logger {
-	var least slog.Level
-	_ = least.UnmarshalText([]byte(level)) // the flag has been checked
+func newLogger(con *console.Console, least slog.Leveler, format string) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: least}
 	if format == "json" {
 		return slog.New(slog.NewJSONHandler(con.Stderr, opts))
 	}
 	return slog.New(slog.NewTextHandler(con.Stderr, opts))
+}
+
+func levelOf(flag string) (level slog.Level) {
+	_ = level.UnmarshalText([]byte(flag)) // it has been checked
+	return level
 }

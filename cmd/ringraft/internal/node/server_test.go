@@ -277,7 +277,7 @@ func TestTheLogIsTextInATerminal(t *testing.T) {
 	var screen bytes.Buffer
 	con := &console.Console{Stderr: &screen, ErrTerminal: true}
 	defer con.GuardTerminals()()
-	newLogger(con, "info", "json").Info("refused", "user", "\u009b\u202e")
+	newLogger(con, levelOf("info"), "json").Info("refused", "user", "\u009b\u202e")
 	if !strings.Contains(screen.String(), `"user":"\u009b\u202e"`) {
 		t.Errorf("the log is %q", &screen)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // withSyslog returns a logger that also writes to the system's logger. As in Redis, a missing one stops no start.
-func withSyslog(log *slog.Logger, conf redisconf.Syslog, level string) *slog.Logger {
+func withSyslog(log *slog.Logger, conf redisconf.Syslog, level slog.Leveler) *slog.Logger {
 	system, err := syslog.New(conf.Facility, conf.Ident) // it lasts as long as the process
 	if err != nil {
 		log.Warn("syslog-enabled has no effect: the system's logger does not answer", "err", err)
@@ -19,9 +19,7 @@ func withSyslog(log *slog.Logger, conf redisconf.Syslog, level string) *slog.Log
 }
 
 // newSyslogHandler leaves out the time, which the system adds.
-func newSyslogHandler(system *syslog.Writer, level string) slog.Handler {
-	var least slog.Level
-	_ = least.UnmarshalText([]byte(level)) // the flag has been checked
+func newSyslogHandler(system *syslog.Writer, least slog.Leveler) slog.Handler {
 	withoutTime := func(groups []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey && len(groups) == 0 {
 			return slog.Attr{}

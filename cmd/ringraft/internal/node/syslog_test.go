@@ -20,7 +20,7 @@ func TestSyslogGetsFacilitySeverityAndIdent(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer system.Close()
-	log := slog.New(newSyslogHandler(system, "info"))
+	log := slog.New(newSyslogHandler(system, slog.LevelInfo))
 	log.Debug("unseen")
 	log.Warn("disk full")
 	packet := make([]byte, 1000)

@@ -53,12 +53,13 @@ type Config struct {
 	Tracked  *tracking.Table
 
 	Clients     func() []*Client
-	CountKeys   func(context.Context, *session.Session) (keyspace.Counts, error)
+	CountKeys   func(*session.Session) (keyspace.Counts, error)
 	StatusOf    func(ctx context.Context, node string) op.NodeStatus
 	Replication func(*session.Session) []string // the lines of INFO replication
 
 	Dump       startup.Dump
 	ACLFile    startup.ACLFile
+	Directives startup.Directives
 	Logger     *slog.Logger
 	Background func(work func(context.Context)) // runs work until the server stops
 }
@@ -70,6 +71,8 @@ type Server struct {
 	idleSeconds atomic.Int64
 	denials     denials
 	saves       saves
+	limit       atomic.Pointer[recordLimit]
+	memory      processMemory
 	traffic     atomic.Pointer[traffic] // the last session of HOTKEYS; nil: there is none
 }
 

@@ -314,6 +314,15 @@ func (c *Client) parseClientKill(args [][]byte) (filters []func(*Client) bool, s
 				return nil, false, wire.Error("ERR No such user '" + value + "'")
 			}
 			filters = append(filters, func(x *Client) bool { return x.UserName() == value })
+		case "MAXAGE":
+			seconds, ok := number.ParseInteger(args[1])
+			switch {
+			case !ok:
+				return nil, false, wire.Error("ERR maxage is not an integer or out of range")
+			case seconds < 1:
+				return nil, false, wire.Error("ERR maxage should be greater than 0")
+			}
+			filters = append(filters, func(x *Client) bool { return int64(time.Since(x.Session.Since)/time.Second) >= seconds })
 		case "SKIPME":
 			skipMe = strings.EqualFold(value, "yes")
 			if !skipMe && !strings.EqualFold(value, "no") {

@@ -7,12 +7,10 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/ringraft/ringraft/internal/redis/glob"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/internal/reqlog"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -23,7 +21,7 @@ func ConfigCommands() []Subcommand {
 	return []Subcommand{
 		{"get", -3, configGet},
 		{"set", -4, configSet},
-		{"rewrite", 2, confirmSaved},
+		{"rewrite", 2, configRewrite},
 		{"resetstat", 2, func(c *Client, _ command.Request, r *wire.Reply) error {
 			c.Server.resetStats()
 			r.OK()
@@ -32,7 +30,7 @@ func ConfigCommands() []Subcommand {
 	}
 }
 
-// confirmSaved is CONFIG REWRITE and ACL SAVE. Each change was on disk before its own reply, and no restart undoes it.
+// confirmSaved is ACL SAVE. Each change was on disk before its own reply, and no restart undoes it.
 func confirmSaved(_ *Client, _ command.Request, r *wire.Reply) error {
 	r.OK()
 	return nil
@@ -51,6 +49,7 @@ func (c *Client) settings() map[string]string {
 	if s.Dump != nil {
 		maps.Copy(all, s.Dump.Settings())
 	}
+	maps.Copy(all, s.Directives.Values())
 	if s.Zone() != "" {
 		all["availability-zone"] = s.Zone()
 	}
@@ -154,80 +153,4 @@ func configGet(c *Client, q command.Request, r *wire.Reply) error {
 		r.Texts(name, all[name])
 	}
 	return nil
-}
-
-// errProtectedArchive is how Redis refuses dir. Programs often have an administrator's password, and a forged request of theirs must not
-// choose where the nodes send all data.
-const errProtectedArchive = wire.Error("ERR CONFIG SET failed (possibly related to argument 'archive') - can't set protected config; use ringraft cluster config set")
-
-// configSet changes settings of this node and of the cluster, one by one.
-func configSet(c *Client, q command.Request, r *wire.Reply) error {
-	args := q.Args[1:]
-	if len(args)%2 != 0 {
-		return wire.ErrArity("config|set")
-	}
-	own, shared := c.Server.ownSettings(), c.Server.clusterSettings()
-	for i := 0; i < len(args); i += 2 {
-		name := strings.ToLower(string(args[i]))
-		if name == placement.ArchiveSetting {
-			return errProtectedArchive
-		}
-		if _, known := shared[name]; known {
-			continue
-		}
-		setting, known := own[name]
-		check := setting.check
-		if name == passwordSetting {
-			check = checkPassword
-		} else if name == maxClients {
-			check = c.Server.checkMaxClients
-		} else if !known {
-			return wire.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + wire.Excerpt(args[i]) + "'")
-		}
-		if err := check(args[i+1]); err != "" {
-			return wire.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + err)
-		}
-	}
-	ctx, cancel := c.Session.Time.Usual()
-	defer cancel()
-	for i := 0; i < len(args); i += 2 {
-		name := strings.ToLower(string(args[i]))
-		if name == passwordSetting {
-			if err := c.setPassword(ctx, string(args[i+1])); err != nil {
-				return err
-			}
-			continue
-		}
-		if setting, here := own[name]; here {
-			n, _ := number.ParseInteger(args[i+1]) // checked above
-			if err := c.Server.Settings.Save(name, n); err != nil {
-				return wire.Error("ERR CONFIG SET failed - " + err.Error())
-			}
-			setting.set(n)
-			continue
-		}
-		change, err := clusterChange(c.Server.Cluster.Map(), name, string(args[i+1]))
-		if err != nil {
-			return wire.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + err.Error())
-		}
-		res := c.Server.Cluster.Do(ctx, change, c.Session.Options)
-		if res.Err.Is(op.ErrUnavailable) && c.Server.Node.Starting() != nil {
-			return wire.ErrorOf(res.Err)
-		}
-		if res.Err != nil {
-			return wire.Error("ERR CONFIG SET failed - " + res.Err.Error())
-		}
-	}
-	r.OK()
-	return nil
-}
-
-// clusterChange returns the operation that changes a setting of the cluster. maxmemory has the units of Redis.
-func clusterChange(m *placement.Map, name, value string) (op.SetConfig, error) {
-	if name != "maxmemory" {
-		return op.SetConfig{Name: name, Value: value}, nil
-	}
-	capacity, err := placement.ParseCapacity(value)
-	name, value, _ = m.MaxMemoryChange(capacity)
-	return op.SetConfig{Name: name, Value: value}, err
 }

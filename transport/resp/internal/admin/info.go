@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/redis/number"
-	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pubsub"
@@ -59,7 +58,9 @@ func (s section) in(args [][]byte) bool {
 
 // Info is INFO. It omits sections that are not available now, for example while the cluster forms.
 func Info(c *Client, q command.Request, r *wire.Reply) error {
+	const usualSize = 3 << 10
 	var text strings.Builder
+	text.Grow(usualSize)
 	for _, section := range infoSections() {
 		if !section.in(q.Args) {
 			continue
@@ -73,7 +74,8 @@ func Info(c *Client, q command.Request, r *wire.Reply) error {
 		}
 		text.WriteString("# " + section.name + "\r\n")
 		for _, line := range lines {
-			text.WriteString(line + "\r\n")
+			text.WriteString(line)
+			text.WriteString("\r\n")
 		}
 	}
 	r.Verbatim(text.String())
@@ -88,7 +90,7 @@ func infoServer(c *Client) ([]string, error) {
 		"ringraft_node:" + c.Server.Node.ID(), "os:" + runtime.GOOS + " " + runtime.GOARCH, "arch_bits:" + strconv.Itoa(strconv.IntSize),
 		"server_time_usec:" + strconv.FormatInt(c.Server.Cluster.Now().UnixMicro(), 10),
 		"process_id:" + strconv.Itoa(os.Getpid()), "run_id:" + topology.Port{Node: c.Server.Node.ID(), Index: c.Session.PortIndex}.ID(), "tcp_port:" + port,
-		fmt.Sprintf("uptime_in_seconds:%d", uptime), fmt.Sprintf("uptime_in_days:%d", uptime/86400), "availability_zone:" + c.Server.Zone(),
+		numberLine("uptime_in_seconds", uptime), numberLine("uptime_in_days", uptime/86400), "availability_zone:" + c.Server.Zone(),
 	}, nil
 }
 
@@ -98,35 +100,33 @@ func infoProcessor(*Client) ([]string, error) {
 }
 
 func infoClients(c *Client) ([]string, error) {
-	blocked := 0
-	for _, x := range c.Server.Clients() {
+	var blocked, subscribing, watching int
+	clients := c.Server.Clients()
+	for _, x := range clients {
 		if x.Session.Blocked.Load() != nil {
 			blocked++
 		}
+		label := x.Session.Label()
+		if label.Subscribes() {
+			subscribing++
+		}
+		if label.Watched > 0 {
+			watching++
+		}
 	}
 	return []string{
-		fmt.Sprintf("connected_clients:%d", len(c.Server.Clients())),
-		fmt.Sprintf("maxclients:%d", c.Server.Places.Limit()), fmt.Sprintf("blocked_clients:%d", blocked),
-		fmt.Sprintf("tracking_clients:%d", c.Server.Tracked.Size()),
+		numberLine("connected_clients", len(clients)),
+		numberLine("maxclients", c.Server.Places.Limit()), numberLine("blocked_clients", blocked),
+		numberLine("tracking_clients", c.Server.Tracked.Size()),
+		numberLine("pubsub_clients", subscribing), numberLine("watching_clients", watching),
 	}, nil
 }
 
 // infoMemory shows the size of the records on this node, and their limit. The process uses more
 // memory than that.
 func infoMemory(c *Client) ([]string, error) {
-	here, err := c.replicasHere()
-	if err != nil {
-		return nil, err
-	}
-	var used, limit int64
-	for _, r := range here {
-		used += r.Bytes
-		limit += r.Limit - r.Loan
-	}
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	resident := int64(m.Sys - m.HeapReleased)
-	allocated := int64(m.HeapAlloc)
+	used, limit := c.recordMemory()
+	m := c.Server.memory.recent()
 	peak := c.Server.Stats.NoteMemory(used)
 	if own := c.quotaUse(); own.Quota > 0 {
 		used = own.Bytes
@@ -138,27 +138,31 @@ func infoMemory(c *Client) ([]string, error) {
 	}
 	sizes := slices.Concat(
 		sizeLines("used_memory", used),
-		sizeLines("used_memory_rss", resident),
+		sizeLines("used_memory_rss", m.resident),
 		sizeLines("used_memory_peak", peak),
-		sizeLines("total_system_memory", sizing.Machine(os.DirFS("/"))),
+		sizeLines("total_system_memory", m.machine),
 		sizeLines("maxmemory", limit),
 	)
 	return append(sizes,
 		fmt.Sprintf("used_memory_peak_perc:%.2f%%", 100*float64(used)/float64(max(peak, 1))),
-		fmt.Sprintf("used_memory_dataset:%d", used),
+		numberLine("used_memory_dataset", used),
 		"maxmemory_policy:"+c.policy().String(),
-		fmt.Sprintf("allocator_allocated:%d", allocated),
-		fmt.Sprintf("allocator_active:%d", m.HeapInuse),
-		fmt.Sprintf("allocator_resident:%d", m.HeapSys-m.HeapReleased),
-		fmt.Sprintf("mem_fragmentation_ratio:%.2f", float64(resident)/float64(allocated)),
-		fmt.Sprintf("mem_fragmentation_bytes:%d", resident-allocated),
-		fmt.Sprintf("mem_clients_normal:%d", clients),
+		numberLine("allocator_allocated", m.allocated),
+		numberLine("allocator_active", m.heapActive),
+		numberLine("allocator_resident", m.heapResident),
+		fmt.Sprintf("mem_fragmentation_ratio:%.2f", float64(m.resident)/float64(m.allocated)),
+		numberLine("mem_fragmentation_bytes", m.resident-m.allocated),
+		numberLine("mem_clients_normal", clients),
 		"mem_allocator:go",
 	), nil
 }
 
+func numberLine[N int | int64 | uint64](name string, n N) string {
+	return name + ":" + strconv.FormatInt(int64(n), 10)
+}
+
 func sizeLines(name string, bytes int64) []string {
-	return []string{fmt.Sprintf("%s:%d", name, bytes), name + "_human:" + human(bytes)}
+	return []string{numberLine(name, bytes), name + "_human:" + human(bytes)}
 }
 
 // human formats a number of bytes for people, as Redis does.
@@ -174,14 +178,14 @@ func human(bytes int64) string {
 }
 
 // replicasHere returns the status of this node's replicas, without the meta group.
-func (c *Client) replicasHere() (here []op.ReplicaStatus, err error) {
+func (c *Client) replicasHere() []op.ReplicaStatus {
 	if c.Server.Node.Starting() != nil {
-		return nil, nil
+		return nil
 	}
 	ctx, cancel := c.Session.Time.Usual()
 	defer cancel()
 	status := c.Server.StatusOf(ctx, c.Server.Node.ID())
-	return slices.DeleteFunc(status.Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 }), nil
+	return slices.DeleteFunc(status.Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 })
 }
 
 func infoPersistence(c *Client) ([]string, error) {
@@ -194,7 +198,7 @@ func infoPersistence(c *Client) ([]string, error) {
 		aof = "aof_enabled:1"
 	}
 	lines := append([]string{loading, "async_loading:0", aof, "aof_last_write_status:ok"}, c.Server.saves.info()...)
-	lines = append(lines, fmt.Sprintf("rdb_last_save_time:%d", c.Server.lastSaved().Unix()))
+	lines = append(lines, numberLine("rdb_last_save_time", c.Server.lastSaved().Unix()))
 	if c.Server.SavesEachWrite() {
 		lines = append(lines, "rdb_changes_since_last_save:0")
 	}
@@ -206,21 +210,22 @@ func infoStats(c *Client) ([]string, error) {
 	counters := c.Server.Stats
 	rates := counters.Rates()
 	return []string{
-		fmt.Sprintf("total_connections_received:%d", c.Server.Stats.Accepted.Load()),
-		fmt.Sprintf("total_commands_processed:%d", c.Server.commandsProcessed()),
+		numberLine("total_connections_received", c.Server.Stats.Accepted.Load()),
+		numberLine("total_commands_processed", c.Server.commandsProcessed()),
 		fmt.Sprintf("instantaneous_ops_per_sec:%.0f", rates.Commands),
-		fmt.Sprintf("total_net_input_bytes:%d", counters.Input.Load()),
-		fmt.Sprintf("total_net_output_bytes:%d", counters.Output.Load()),
+		numberLine("total_net_input_bytes", counters.Input.Load()),
+		numberLine("total_net_output_bytes", counters.Output.Load()),
 		fmt.Sprintf("instantaneous_input_kbps:%.2f", rates.Input/1024),
 		fmt.Sprintf("instantaneous_output_kbps:%.2f", rates.Output/1024),
-		fmt.Sprintf("rejected_connections:%d", counters.Rejected.Load()),
-		fmt.Sprintf("evicted_clients:%d", counters.EvictedClients.Load()),
+		numberLine("rejected_connections", counters.Rejected.Load()),
+		numberLine("evicted_clients", counters.EvictedClients.Load()),
 		"total_forks:0", "latest_fork_usec:0",
-		fmt.Sprintf("expired_keys:%d", removed.Expired), fmt.Sprintf("evicted_keys:%d", removed.Evicted),
-		fmt.Sprintf("keyspace_hits:%d", counters.Hits()), fmt.Sprintf("keyspace_misses:%d", counters.Misses()),
-		fmt.Sprintf("total_error_replies:%d", c.Server.Stats.Errors.Total.Load()),
-		fmt.Sprintf("pubsub_channels:%d", c.Server.Broker.Size(pubsub.ChannelTopic)), fmt.Sprintf("pubsub_patterns:%d", c.Server.Broker.Size(pubsub.PatternTopic)),
-		fmt.Sprintf("pubsubshard_channels:%d", c.Server.Broker.Size(pubsub.ShardTopic)),
+		numberLine("expired_keys", removed.Expired), numberLine("evicted_keys", removed.Evicted),
+		numberLine("keyspace_hits", counters.Hits()), numberLine("keyspace_misses", counters.Misses()),
+		numberLine("total_error_replies", c.Server.Stats.Errors.Total.Load()),
+		numberLine("ringraft_limit_refusals", counters.Refusals.Total.Load()),
+		numberLine("pubsub_channels", c.Server.Broker.Size(pubsub.ChannelTopic)), numberLine("pubsub_patterns", c.Server.Broker.Size(pubsub.PatternTopic)),
+		numberLine("pubsubshard_channels", c.Server.Broker.Size(pubsub.ShardTopic)),
 	}, nil
 }
 
@@ -290,9 +295,7 @@ func infoKeyspace(c *Client) ([]string, error) {
 	if c.Server.Node.Starting() != nil {
 		return nil, nil
 	}
-	ctx, cancel := c.Session.Time.Usual()
-	defer cancel()
-	counts, err := c.Server.CountKeys(ctx, c.Session)
+	counts, err := c.Server.CountKeys(c.Session)
 	if err != nil {
 		return nil, err
 	}
@@ -310,16 +313,14 @@ func infoKeyspace(c *Client) ([]string, error) {
 
 // MemoryStats has those fields of Redis that mean something for this node.
 func MemoryStats(c *Client, _ command.Request, r *wire.Reply) error {
-	here, err := c.replicasHere()
 	var keys, dataset int64
-	for _, replica := range here {
+	for _, replica := range c.replicasHere() {
 		keys, dataset = keys+replica.Keys, dataset+replica.Bytes
 	}
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	total := max(int64(m.Sys-m.HeapReleased), dataset)
+	m := c.Server.memory.recent()
+	total := max(m.resident, dataset)
 	r.Dict(7)
-	r.Field("peak.allocated", max(int64(m.Sys), total))
+	r.Field("peak.allocated", max(m.mapped, total))
 	r.Field("total.allocated", total)
 	r.Field("overhead.total", total-dataset)
 	r.Field("keys.count", keys)
@@ -327,5 +328,5 @@ func MemoryStats(c *Client, _ command.Request, r *wire.Reply) error {
 	r.Field("dataset.bytes", dataset)
 	r.Text("dataset.percentage")
 	r.Score(number.AppendScore(nil, 100*float64(dataset)/float64(total)))
-	return err
+	return nil
 }

@@ -12,7 +12,7 @@ const MissingCommands = `
 	cluster|bumpepoch cluster|count-failure-reports cluster|delslots cluster|delslotsrange
 	cluster|failover cluster|flushslots cluster|forget cluster|links cluster|meet
 	cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot
-	debug failover latency|graph lolwut memory|malloc-stats memory|purge migrate
+	debug failover latency|graph lolwut memory|malloc-stats migrate
 	module|load module|loadex module|unload pfdebug pfselftest psync replicaof script|debug slaveof`
 
 func isMissing(fullName string) bool {

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"encoding/binary"
 	"strings"
 
@@ -15,8 +16,8 @@ import (
 func bitmapCommands() []Spec {
 	return withElements(collection.Text, []Spec{
 		{Name: "bitfield", Event: "setbit"},
-		{Name: "bitcount", Flags: Searches},
-		{Name: "bitpos", Flags: Searches},
+		{Name: "bitcount", Flags: Searches, check: checkBitCount},
+		{Name: "bitpos", Flags: Searches, check: checkBitPos},
 		{Name: "pfadd", Category: "hyperloglog"},
 		{Name: "pfcount", Category: "hyperloglog", Arity: -2, Keys: AllKeys, Op: opCountDistinct, Run: runCountDistinct},
 		{Name: "setbit", Arity: 4, Flags: Write | DenyOOM, Keys: OneKey, Op: opSetBit, Summary: "Sets or clears the bit at an offset of the string value."},
@@ -24,6 +25,41 @@ func bitmapCommands() []Spec {
 		{Name: "bitop", Arity: -4, Flags: Write | DenyOOM, Keys: KeyRange{2, -1, 1}, Run: runBitOp, Summary: "Stores what a bitwise operation makes of strings."},
 		{Name: "pfmerge", Category: "hyperloglog", Arity: -2, Flags: Write | DenyOOM, Keys: AllKeys, Run: runMergeSketches, Summary: "Merges HyperLogLogs into the first one."},
 	})
+}
+
+// checkBitCount and checkBitPos refuse a wrong range even if there is no key.
+func checkBitCount(args [][]byte) error {
+	if len(args) == 1 || len(args) > 3 {
+		return wire.ErrSyntax
+	}
+	return cmp.Or(checkIntegers(args[:min(len(args), 2)]), checkBitUnit(args))
+}
+
+func checkBitPos(args [][]byte) error {
+	bounds := args[1:]
+	switch {
+	case !is(args[0], "0", "1"), len(bounds) == 0: // the operation refuses a wrong bit
+		return nil
+	case len(bounds) > 3:
+		return wire.ErrSyntax
+	}
+	return cmp.Or(checkIntegers(bounds[:1]), checkBitUnit(bounds), checkIntegers(bounds[:min(len(bounds), 2)]))
+}
+
+func checkBitUnit(bounds [][]byte) error {
+	if len(bounds) == 3 && !is(bounds[2], "bit", "byte") {
+		return wire.ErrSyntax
+	}
+	return nil
+}
+
+func checkIntegers(args [][]byte) error {
+	for _, arg := range args {
+		if _, ok := number.ParseInteger(arg); !ok {
+			return wire.ErrNotInteger
+		}
+	}
+	return nil
 }
 
 // bitTally is what BITOP needs to know of one word of its sources.

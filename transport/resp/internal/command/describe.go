@@ -22,13 +22,13 @@ var shownFlags = []shownFlag{
 	{name: "write", traits: Write, also: categories["write"].also},
 	{name: "readonly", traits: ReadOnly, except: keylessSubcommands},
 	{
-		name: "denyoom", traits: DenyOOM, also: strings.Fields("function|load function|restore"),
+		name: "denyoom", traits: DenyOOM, also: strings.Fields("function|load function|restore hexpire hexpireat hpexpire hpexpireat"),
 		except: strings.Fields("xgroup|delconsumer xgroup|destroy xgroup|setid"),
 	},
 	{name: "admin", traits: Admin, also: categories["admin"].also, except: strings.Fields("role lastsave")},
 	{name: "pubsub", traits: PubSub},
-	{name: "noscript", traits: NoScript, also: strings.Fields("waitaof")},
-	{name: "blocking", traits: Blocking},
+	{name: "noscript", traits: NoScript},
+	{name: "blocking", traits: Blocking, also: strings.Fields("wait waitaof")},
 	{name: "loading", traits: Loading},
 	{name: "stale", traits: Stale, also: strings.Fields("replconf script|load"), except: strings.Fields("module|list hotkeys")},
 	{name: "skip_monitor", traits: SkipMonitor},
@@ -56,7 +56,7 @@ var tips = byCommand(map[string]string{
 	"request_policy:all_shards response_policy:agg_logical_and":                 "script|exists",
 	"request_policy:all_shards response_policy:agg_min":                         "wait waitaof",
 	"request_policy:all_shards response_policy:agg_sum":                         "dbsize",
-	"request_policy:all_shards response_policy:all_succeeded":                   "flushall flushdb ping function|delete function|flush function|load function|restore",
+	"request_policy:all_shards response_policy:all_succeeded":                   "flushall flushdb ping memory|purge function|delete function|flush function|load function|restore",
 	"request_policy:all_shards response_policy:one_succeeded":                   "function|kill script|kill",
 	"request_policy:all_shards response_policy:special nondeterministic_output": "randomkey",
 	"request_policy:all_shards nondeterministic_output_order":                   "keys",
@@ -73,7 +73,7 @@ var tips = byCommand(map[string]string{
 	"nondeterministic_output request_policy:special response_policy:special": "scan hotkeys|get",
 
 	"nondeterministic_output": `client|info client|list cluster|getkeysinslot cluster|info cluster|myshardid cluster|nodes cluster|replicas
-		cluster|shards cluster|slaves cluster|slots dump hpttl hrandfield hscan httl lastsave object|encoding object|freq object|idletime
+		cluster|shards cluster|slaves cluster|slots dump hrandfield hscan lastsave object|encoding object|freq object|idletime
 		object|refcount pttl spop srandmember sscan time ttl xadd xautoclaim xclaim xinfo|consumers xpending xtrim zrandmember zscan`,
 	"nondeterministic_output_order": `command command|docs command|info command|list function|list module|list
 		hgetall hkeys hvals sdiff sinter smembers sunion`,

@@ -38,8 +38,7 @@ var keyFlags = byCommand(map[string]string{
 	"RW access update variable_flags": "bitfield set",
 	"RW delete variable_flags":        "delex",
 
-	"OW update, RO access":        "bitop geosearchstore sdiffstore sunionstore zdiffstore zinterstore zrangestore zunionstore",
-	"RW update, RO access":        "sinterstore",
+	"OW update, RO access":        "bitop geosearchstore sdiffstore sinterstore sunionstore zdiffstore zinterstore zrangestore zunionstore",
 	"RW access insert, RO access": "pfmerge",
 	"RO access, OW update":        "copy",
 	"RW access delete, OW insert": "renamenx",
@@ -48,7 +47,7 @@ var keyFlags = byCommand(map[string]string{
 })
 
 // keylessSubcommands lack the key of their container's row.
-var keylessSubcommands = strings.Fields("memory|doctor memory|stats")
+var keylessSubcommands = strings.Fields("memory|doctor memory|purge memory|stats")
 
 // keySpec tells a client how to find some keys in the arguments.
 type keySpec struct {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/redis/number"
@@ -33,7 +34,8 @@ type listReader struct {
 func withListReaders(rows []Spec) []Spec {
 	readers := map[string]*listReader{
 		"smembers": {"scard", readMembers}, "hgetall": {"hlen", readFields}, "hkeys": {"hlen", readFields}, "hvals": {"hlen", readFields},
-		"lrange": {"llen", readRanks}, "zrange": {"zcard", readRanks}, "zrevrange": {"zcard", readRanks},
+		"lrange": {"llen", readRange}, "zrange": {"zcard", readRange}, "zrevrange": {"zcard", readRange},
+		"zrangebyscore": {"zcard", readRange}, "zrevrangebyscore": {"zcard", readRange},
 	}
 	for i := range rows {
 		rows[i].list = readers[rows[i].Name]
@@ -48,7 +50,7 @@ func (t *Tx) isLongList(elements int) bool {
 
 // replyLongList answers a command with a listReader, unless its list is short.
 func (t *Tx) replyLongList(q Request, r *wire.Reply) (handled bool, err error) {
-	if len(q.Args) > 1 && !t.mayBeLongRange(q.Args[1:]) || !t.HasPages(q.Args[0]) {
+	if len(q.Args) > 1 && !t.mayBeLongRange(q) || !t.HasPages(q.Args[0]) {
 		return false, nil
 	}
 	res := t.Run(op.Elements{Key: q.Args[0], Name: []byte(q.list.size)})
@@ -132,17 +134,21 @@ func readFields(t *Tx, q Request, _ int, r *wire.Reply) (bool, error) {
 	return true, nil
 }
 
-// readRanks is for a range of positions in a list or sorted set.
-func readRanks(t *Tx, q Request, size int, r *wire.Reply) (bool, error) {
-	first, end, byRank := ranksOf(q.Args[1:], size)
-	if !byRank || !t.isLongList(end-first) {
+// readRange is for a range of positions or scores.
+func readRange(t *Tx, q Request, size int, r *wire.Reply) (bool, error) {
+	first, end, _ := ranksOf(q.Args[1:], size)
+	if isByScore(q) {
+		first = 0
+		end = t.countByScore(q)
+	}
+	if !t.isLongList(end - first) {
 		return false, nil
 	}
 	elements := r.Gather()
 	defer elements.Release()
 	for count := 1; first < end && !elements.Over; {
 		next := min(first+count, end)
-		a, err := t.readPart(&count, q.Args[0], q.Name, append([][]byte{digits(first), digits(next - 1)}, q.Args[3:]...)...)
+		a, err := t.readPart(&count, q.Args[0], q.Name, partOfRange(q, first, next)...)
 		if err != nil {
 			return true, err
 		}
@@ -160,9 +166,37 @@ func readRanks(t *Tx, q Request, size int, r *wire.Reply) (bool, error) {
 	return true, nil
 }
 
+// partOfRange returns the arguments behind the key for the elements from first to end.
+func partOfRange(q Request, first, end int) [][]byte {
+	if isByScore(q) {
+		return slices.Concat(q.Args[1:], [][]byte{[]byte("limit"), digits(first), digits(end - first)})
+	}
+	return append([][]byte{digits(first), digits(end - 1)}, q.Args[3:]...)
+}
+
+func hasRangeOption(q Request, name string) bool {
+	return slices.ContainsFunc(q.Args[3:], func(option []byte) bool { return is(option, name) })
+}
+
+func isByScore(q Request) bool {
+	return strings.HasSuffix(q.Name, "byscore") || hasRangeOption(q, "byscore")
+}
+
+// countByScore returns 0 for invalid bounds.
+func (t *Tx) countByScore(q Request) int {
+	bounds := slices.Clone(q.Args[1:3])
+	if q.Name == "zrevrangebyscore" || hasRangeOption(q, "rev") {
+		slices.Reverse(bounds)
+	}
+	return int(t.Run(op.Elements{Key: q.Args[0], Name: []byte("zcount"), Args: bounds}).Number)
+}
+
 // mayBeLongRange saves the count of the elements for most ranges.
-func (t *Tx) mayBeLongRange(args [][]byte) bool {
-	first, end, byRank := ranksOf(args, math.MaxInt32)
+func (t *Tx) mayBeLongRange(q Request) bool {
+	if isByScore(q) {
+		return !hasRangeOption(q, "limit")
+	}
+	first, end, byRank := ranksOf(q.Args[1:], math.MaxInt32)
 	return byRank && t.isLongList(end-first)
 }
 

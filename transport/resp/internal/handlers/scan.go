@@ -61,7 +61,7 @@ func (o *scanOptions) want(key []byte) bool {
 
 // Scan is SCAN cursor [MATCH pattern] [COUNT count] [TYPE type].
 func Scan(c *Client, q command.Request, r *wire.Reply) error {
-	n, err := strconv.ParseUint(string(q.Args[0]), 10, 64)
+	n, err := strconv.ParseUint(strings.TrimLeft(string(q.Args[0]), " "), 10, 64)
 	if err != nil {
 		return wire.Error("ERR invalid cursor")
 	}

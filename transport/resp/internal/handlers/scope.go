@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/ringraft/ringraft/access"
@@ -43,7 +44,7 @@ func (s scope) filter(keys [][]byte) [][]byte {
 
 func (s scope) groups() []uint64 {
 	if s.view == nil {
-		return topology.GroupsWithSlots(s.server.cfg.Cluster.Map())
+		return slices.Sorted(maps.Keys(s.server.cfg.Cluster.GroupSlots()))
 	}
 	return s.view.OwnGroups()
 }
@@ -101,10 +102,16 @@ func (s scope) countAfterReading(ctx context.Context, db int, groups []uint64, c
 }
 
 // RecentCounts counts the keys for INFO.
-func (s *Server) RecentCounts(ctx context.Context, client *session.Session) (keyspace.Counts, error) {
+func (s *Server) RecentCounts(client *session.Session) (keyspace.Counts, error) {
 	covered, err := s.scopeOf(client)
 	if err != nil {
 		return keyspace.Counts{}, err
 	}
-	return s.cfg.KeyCounter.Recent(ctx, covered.groups(), client.Options), nil
+	groups := covered.groups()
+	if counts, complete := s.cfg.KeyCounter.RecentHere(groups, client.Options); complete {
+		return counts, nil
+	}
+	ctx, cancel := client.Time.Usual()
+	defer cancel()
+	return s.cfg.KeyCounter.Recent(ctx, groups, client.Options), nil
 }

@@ -117,6 +117,18 @@ func (c Counter) Recent(ctx context.Context, groups []uint64, session caller.Opt
 	return c.addStatuses(ctx, counts, rest, session)
 }
 
+// RecentHere is Recent if the replicas of this node can answer without a wait. That needs no timer.
+func (c Counter) RecentHere(groups []uint64, session caller.Options) (counts Counts, complete bool) {
+	counts = Counts{Databases: map[int]op.KeyCount{}, last: database.Count - 1}
+	if c.Roster == nil || session.Level == op.Linearizable {
+		return counts, false
+	}
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	remote := c.countHere(ended, &counts, groups, session.At(op.Session))
+	return counts, len(remote) == 0
+}
+
 func (c Counter) addStatuses(ctx context.Context, counts Counts, rest []uint64, session caller.Options) Counts {
 	if len(rest) == 0 {
 		return counts

@@ -52,6 +52,7 @@ func (c *Counters) Count(command *usage.Counts, o *Outcome) {
 	c.misses.Add(int64(o.Misses))
 	if o.Failure != nil {
 		c.Errors.Add(o.Failure.Error())
+		c.Refusals.Note(o.Failure.Error())
 	}
 	switch {
 	case command == nil:

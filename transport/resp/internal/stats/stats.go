@@ -20,6 +20,7 @@ type Counters struct {
 	EvictedClients atomic.Int64    // connections that were closed to free memory
 	Accepted       atomic.Int64    // connections
 	Errors         Errors
+	Refusals       Refusals // Reset leaves them
 	Removals       Removals // Reset leaves them
 
 	hits, misses striped.Counter // see Count
