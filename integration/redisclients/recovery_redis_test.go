@@ -21,16 +21,17 @@ var comparedRedis = flag.String("compare-redis", "", "run TestRecovery with this
 
 // redisServers are the processes that hold the data.
 type redisServers struct {
-	t     *testing.T
-	admin login
-	certs string // directory
-	nodes []*fleetNode
+	t       *testing.T
+	program string
+	admin   login
+	certs   string // directory
+	nodes   []*fleetNode
 }
 
-func startControl(t *testing.T, m mode) system {
+func startControl(t *testing.T, program string, m mode) system {
 	f := newFleet(t, cluster.Program(t))
 	f.run("cert", "node", "redis", cluster.Localhost)
-	servers := redisServers{t: t, admin: f.admin, certs: filepath.Join(f.dir, "certs", "node-redis")}
+	servers := redisServers{t: t, program: program, admin: f.admin, certs: filepath.Join(f.dir, "certs", "node-redis")}
 	if m == sentinelMode {
 		return startRedisSentinel(servers)
 	}
@@ -64,7 +65,7 @@ func (s *redisServers) add(m machine, lines ...string) {
 }
 
 func (s *redisServers) start(n *fleetNode) {
-	n.process = startProcess(s.t, exec.Command(*comparedRedis, n.flags...))
+	n.process = startProcess(s.t, exec.Command(s.program, n.flags...))
 }
 
 func (s *redisServers) remove(n *fleetNode) {
@@ -117,7 +118,7 @@ func startRedisSentinel(servers redisServers) *redisSentinel {
 	for _, address := range s.way.addresses {
 		file := s.configure(address, "sentinel monitor mymaster "+master+" 2", "sentinel auth-pass mymaster "+firstPassword,
 			"sentinel down-after-milliseconds mymaster 1000", "sentinel failover-timeout mymaster 5000")
-		startProcess(s.t, exec.Command(*comparedRedis, file, "--sentinel"))
+		startProcess(s.t, exec.Command(s.program, file, "--sentinel"))
 	}
 	s.awaitHealth()
 	return s

@@ -70,7 +70,7 @@ func TestRecovery(t *testing.T) {
 			}
 			faults := planFaults(m)
 			if *comparedRedis != "" {
-				runTrial(t, startControl(t, m), programs, faults, t.Logf) // Redis may lose writes, and its replicas lag
+				runTrial(t, startControl(t, *comparedRedis, m), programs, faults, t.Logf) // Redis may lose writes, and its replicas lag
 				return
 			}
 			s := startRingraft(t, m, slices.Contains(faults, drain))
