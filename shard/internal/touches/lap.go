@@ -11,8 +11,12 @@ const (
 	// A leader logs a touch per touchInterval in the long run. It may be ahead by two for each record, or by leastBurst.
 	touchInterval = 400 * time.Microsecond
 	leastBurst    = 128 << 10
-	// fewReadsDelay is how long a leader waits with reads that fill no entry.
-	fewReadsDelay = 500 * time.Millisecond
+	// fewReadsDelay is how long a leader waits with reads that fill no entry, and are of less than one in manyShare records.
+	// Reads that wait together lose their order.
+	fewReadsDelay        = 500 * time.Millisecond
+	manyShare, leastMany = 8, 16
+	// leastCost is for how many touches an entry counts at least.
+	leastCost = maxKeys / 2
 	// The least time between the starts of two laps, for each record. A leader's lap costs more: it looks at the young records each time.
 	leaderPause, followerPause = time.Microsecond, 20 * time.Nanosecond
 )
@@ -57,7 +61,7 @@ func (l *Lap) Next(now time.Time, leads bool) [][]byte {
 	}
 	if leads {
 		l.touched = true
-		l.spent = now.Add(max(l.spent.Sub(now), 0) + time.Duration(len(list.Parts[0]))*touchInterval)
+		l.spent = now.Add(max(l.spent.Sub(now), 0) + time.Duration(max(len(list.Parts[0]), leastCost))*touchInterval)
 	}
 	return list.Parts[0]
 }
@@ -68,7 +72,8 @@ func (l *Lap) isDue(progress lru.ReadProgress, now time.Time, leads bool) bool {
 	if leads {
 		pause = time.Duration(progress.Positions) * leaderPause
 	}
-	if leads && reads < maxKeys {
+	many := min(max(uint64(progress.Positions)/manyShare, leastMany), maxKeys)
+	if leads && reads < many {
 		pause = max(pause, fewReadsDelay)
 	}
 	return (reads > 0 || l.touched) && now.Sub(l.begun) >= pause
