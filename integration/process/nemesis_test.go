@@ -77,6 +77,7 @@ func (n *liveNemesis) strike(turn int) {
 	}
 	act := n.acts[turn%len(n.acts)]
 	n.tally.Fault(act.kind)
+	n.cluster.T.Logf("time=%s level=FAULT %s", time.Now().UTC().Format(time.RFC3339Nano), act.kind) // sorts with the logs of the nodes
 	act.do()
 }
 

@@ -3,6 +3,7 @@ package process
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -14,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/testkit/livecluster"
@@ -126,7 +129,7 @@ func writeImpatiently(ctx context.Context, node *livecluster.Node, times int, co
 	if err != nil {
 		return 0
 	}
-	defer socket.Close()
+	defer closeWithoutResending(socket)
 	replies := bufio.NewReader(socket)
 	for acknowledged < times {
 		_, _ = socket.Write(redisconn.AppendRequests(nil, [][]string{command})) // a failure shows in the reply
@@ -141,6 +144,22 @@ func writeImpatiently(ctx context.Context, node *livecluster.Node, times int, co
 		}
 	}
 	return acknowledged
+}
+
+// closeWithoutResending drops a request that has not reached the node's machine. Otherwise the client's kernel would send it after a
+// partition, together with the close. No server can tell that from a new write.
+func closeWithoutResending(socket net.Conn) {
+	defer socket.Close()
+	if secured, ok := socket.(*tls.Conn); ok {
+		socket = secured.NetConn()
+	}
+	tcp := socket.(*net.TCPConn)
+	unacknowledged := 0
+	raw, _ := tcp.SyscallConn() // these calls fail only for a closed socket
+	_ = raw.Control(func(fd uintptr) { unacknowledged, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) })
+	if unacknowledged > 0 {
+		_ = tcp.SetLinger(0)
+	}
 }
 
 // TestAStalledNodeServesOnlyClientsThatClosedAtOnce. Each client closes its own direction, and so can see the reply.
