@@ -99,8 +99,16 @@ func replyOfStream(c *session, n int) error {
 }
 
 func manyStrings(c *session, n int) error {
-	c.fillList(n, 1)
-	return c.expect(n, "LPOP", key, n)
+	const perCommand = 10_000
+	members := (n + 1) / 2
+	for first := 0; first < members; first += perCommand {
+		args := []any{key}
+		for i := first; i < min(first+perCommand, members); i++ {
+			args = append(args, 0, i)
+		}
+		c.must("ZADD", args...)
+	}
+	return c.try("ZRANGEBYSCORE", key, 0, 0, "WITHSCORES", "LIMIT", 0, -1)
 }
 
 func largeRename(c *session, n int) error {

@@ -61,6 +61,7 @@ func checkFrameworks(t *testing.T, s system) {
 	admin := s.access().login
 	service := startService(t, s.access())
 	all := startFrameworks(t, service, admin.asTenant())
+	setDownAfter(t, s, time.Hour)
 	fillCache(t, s, capacity)
 	tenant := open(t, redis.NewClient(&redis.Options{Addr: service, Password: admin.password, DB: admin.asTenant().database, ReadTimeout: patience}))
 	for _, f := range all {
@@ -78,12 +79,28 @@ func checkFrameworks(t *testing.T, s system) {
 		}
 	}
 
-	tenant.Wait(t.Context(), len(s.members())-1, time.Second) // Redis replicates later
+	tenant.Wait(t.Context(), len(s.members())-1, time.Minute) // Redis replicates later
+	setDownAfter(t, s, time.Second)
 	s.master().process.Kill()
 	for _, f := range all {
 		f.changeEachRow(t, 3)
 		f.must(t, "clear 4")
 		f.wantPages(t, 4)
+	}
+}
+
+// setDownAfter is for Redis, whose Sentinels would replace a master that runs a long script. The script's deletes would be lost.
+func setDownAfter(t *testing.T, s system, d time.Duration) {
+	control, isRedis := s.(*redisSentinel)
+	if !isRedis {
+		return
+	}
+	control.awaitHealth()
+	for _, address := range control.way.addresses {
+		c := open(t, redis.NewClient(&redis.Options{Addr: address, TLSConfig: control.admin.tls}))
+		if err := c.Do(t.Context(), "SENTINEL", "SET", "mymaster", "down-after-milliseconds", d.Milliseconds()).Err(); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

@@ -67,6 +67,27 @@ func TestSimAnInvalidationOutlastsItsClient(t *testing.T) {
 	})
 }
 
+func TestSimAClientMayGiveUpBeforeTheFirstDelete(t *testing.T) {
+	t.Parallel()
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		c := newFarCluster(t, 2)
+		c.open()
+		node := c.Without(c.master)[0]
+		c.wantReply(c.master, `EVAL "for i = 1, 66000 do redis.call('sadd', 'tag:all', 'page:' .. i) end" 0`, "$-1\r\n")
+		for _, listing := range []string{"'smembers', 'tag:all'", "'sunion', 'tag:all', 'tag:none'", "'keys', 'page:*'"} {
+			c.wantReply(c.master, `EVAL "for i = 1, 8200 do redis.call('set', 'page:' .. i, '') end" 0`, "$-1\r\n")
+			conn := c.fronts.dial(node)
+			conn.MustReply(t, "READMODE", "linearizable")
+			c.beginCommand(conn, `EVAL "local names = redis.call(`+listing+`) for i = 1, 200 do redis.call('scan', 0, 'count', 1) end `+
+				`for _, name in ipairs(names) do redis.call('del', name) end" 0`)
+			time.Sleep(2 * time.Second)
+			conn.Socket.Close()
+			time.Sleep(10 * time.Second)
+			c.wantPages(node, 0)
+		}
+	})
+}
+
 func TestSimAnAbandonedInvalidationOvertakesNoWrite(t *testing.T) {
 	duringCleanup(t, 2, "DEL job:1", func(c *farCluster, node string, _ <-chan string) {
 		c.wantReply(node, "CLIENT KILL TYPE normal", ":1\r\n")

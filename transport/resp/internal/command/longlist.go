@@ -93,7 +93,10 @@ func (t *Tx) scanParts(key []byte, scan string) iter.Seq2[[][]byte, error] {
 
 func digits(n int) []byte { return strconv.AppendInt(nil, int64(n), 10) }
 
-func readMembers(t *Tx, q Request, _ int, r *wire.Reply) (bool, error) {
+func readMembers(t *Tx, q Request, size int, r *wire.Reply) (bool, error) {
+	if size >= longList {
+		t.ExpectMembers(q.Args[0])
+	}
 	members := r.Gather()
 	defer members.Release()
 	for part, err := range t.scanParts(q.Args[0], "sscan") {
@@ -221,6 +224,7 @@ func (x *combination) replyLongCombination(t *Tx, r *wire.Reply) (handled bool, 
 	if err != nil || firstLong < 0 || firstLong > 0 && x.kind != "union" {
 		return false, nil
 	}
+	t.ExpectMembers(sets[firstLong].key)
 	members := r.Gather()
 	defer members.Release()
 	switch x.kind {

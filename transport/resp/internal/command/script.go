@@ -44,7 +44,7 @@ func evalBy(find func(Client, context.Context, string) (*script.Script, error)) 
 			t.scriptOverdraft = op.SmallOverdraft
 		}
 		flags := scriptFlags{readOnly: s.ReadOnly || q.Has(ReadOnly), noCluster: s.NoCluster, oneSlot: s.OneSlot}
-		return t.runScript(q, flags, r, func(host script.Host) (script.Value, error) {
+		return t.runScript(q, s.Text, flags, r, func(host script.Host) (script.Value, error) {
 			return t.client.Pool().Run(t.Context(), s, in, host)
 		})
 	}
@@ -78,7 +78,7 @@ func runCallFunction(t *Tx, q Request, r *wire.Reply) error {
 		noCluster: slices.Contains(f.Flags, "no-cluster"),
 		oneSlot:   !slices.Contains(f.Flags, "allow-cross-slot-keys"),
 	}
-	return t.runScript(q, flags, r, func(host script.Host) (script.Value, error) {
+	return t.runScript(q, lib.Text(), flags, r, func(host script.Host) (script.Value, error) {
 		return t.client.Pool().Call(t.Context(), lib, f.Name, in, host)
 	})
 }
@@ -87,11 +87,15 @@ func runCallFunction(t *Tx, q Request, r *wire.Reply) error {
 type scriptFlags struct{ readOnly, noCluster, oneSlot bool }
 
 // runScript keeps the earlier changes of a script that raises an error, as Redis does. If the script hits a limit, nothing remains.
-func (t *Tx) runScript(q Request, flags scriptFlags, r *wire.Reply, run func(script.Host) (script.Value, error)) error {
+func (t *Tx) runScript(q Request, text string, flags scriptFlags, r *wire.Reply, run func(script.Host) (script.Value, error)) error {
 	defer func() { t.scriptOverdraft = op.NoOverdraft }()
 	guard, err := newClusterGuard(q, flags)
 	if err != nil {
 		return err
+	}
+	if !flags.readOnly {
+		t.SetWritingScript(text)
+		defer t.SetWritingScript("")
 	}
 	host := &scriptHost{Tx: t, db: q.DB, readOnly: flags.readOnly, guard: guard, reply: t.client.NewReply(2)}
 	host.reply.MaySpoolLists = true

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/prefixlock"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
 // This file decides when a job needs a prefix lock, and what that covers.
@@ -44,6 +45,12 @@ func (s *lockScope) add(key []byte, group uint64, user *access.User) (grown bool
 		grown = true
 	}
 	return grown
+}
+
+func (s *lockScope) addAllGroups(m *placement.Map) {
+	for slot := range uint16(op.Slots) {
+		s.groups[m.GroupOf(slot)] = true
+	}
 }
 
 // prefixOf returns all that a user has in the database of a key. A narrow prefix continues up to the first colon.
@@ -112,14 +119,14 @@ func (t *Tx) requestLock() {
 
 // scopeOfRun returns the scope for the keys so far.
 func (t *Tx) scopeOfRun() *lockScope {
-	s := &lockScope{groups: map[uint64]bool{}}
+	s := &lockScope{prefixes: t.expected, groups: map[uint64]bool{}}
 	for _, e := range t.entries {
 		if op.KindOf(e.key) == op.ValueKind {
 			s.add(e.key, t.source.groupOfKey(e.key), t.user)
 		}
 	}
-	for slot := uint16(0); t.scanning && slot < op.Slots; slot++ {
-		s.groups[t.source.groups.GroupOf(slot)] = true
+	if t.scanning || t.expected != nil {
+		s.addAllGroups(t.source.groups)
 	}
 	return s
 }

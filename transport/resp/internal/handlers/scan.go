@@ -3,6 +3,7 @@ package handlers
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -104,6 +105,9 @@ func Scan(c *Client, q command.Request, r *wire.Reply) error {
 	return nil
 }
 
+// longKeyList is how many keys make a long list for a script.
+const longKeyList = 8192
+
 // Keys is KEYS pattern.
 func Keys(c *Client, q command.Request, r *wire.Reply) error {
 	ctx, cancel := c.limitedAs(true)
@@ -118,9 +122,18 @@ func Keys(c *Client, q command.Request, r *wire.Reply) error {
 	if !pattern.Never {
 		wanted.Add(q.DB.Names(own.created()), pattern.Match)
 		if err := scanner.Each(ctx, q.DB.Under(glob.LiteralPrefix(q.Args[0])), func(keys [][]byte) error {
-			wanted.Add(q.DB.Names(own.remaining(keys)), pattern.Match)
+			before := wanted.Len()
+			names := q.DB.Names(own.remaining(keys))
+			wanted.Add(names, pattern.Match)
 			if wanted.Over {
 				return wanted.Overflow()
+			}
+			if own.tx == nil || before >= longKeyList || wanted.Len() < longKeyList {
+				return nil
+			}
+			own.tx.ExpectKeys(q.DB.Key(names[slices.IndexFunc(names, pattern.Match)]))
+			if own.tx.Err() != nil {
+				return wire.ErrorOf(own.tx.Err())
 			}
 			return nil
 		}); err != nil {
