@@ -78,10 +78,11 @@ func TestSimAClientMayGiveUpBeforeTheFirstDelete(t *testing.T) {
 			c.wantReply(c.master, `EVAL "for i = 1, 8200 do redis.call('set', 'page:' .. i, '') end" 0`, "$-1\r\n")
 			conn := c.fronts.dial(node)
 			conn.MustReply(t, "READMODE", "linearizable")
+			id := conn.MustReply(t, "CLIENT", "ID").Number()
 			c.beginCommand(conn, `EVAL "local names = redis.call(`+listing+`) for i = 1, 200 do redis.call('scan', 0, 'count', 1) end `+
 				`for _, name in ipairs(names) do redis.call('del', name) end" 0`)
 			time.Sleep(2 * time.Second)
-			conn.Socket.Close()
+			c.wantReply(node, fmt.Sprint("CLIENT KILL ID ", id), ":1\r\n")
 			time.Sleep(10 * time.Second)
 			c.wantPages(node, 0)
 		}
