@@ -37,3 +37,14 @@ func TestRedisCommandsExistOrAreListedAsMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestRunbooksCanTuneANode(t *testing.T) {
+	t.Parallel()
+	conn := dialPatiently(t, livecluster.Start(t, 1, "--replicas", "1").Nodes[0].RESP)
+	conn.must("CONFIG", "SET", "appendonly", "no", "save", "", "maxmemory-samples", 10)
+	conn.must("MEMORY", "PURGE")
+	_, err := conn.Do("CONFIG", "SET", "timeout", 5, "no-such-directive", 1)
+	if got := conn.names("CONFIG", "GET", "timeout"); err == nil || got[1] != "0" {
+		t.Errorf("got %v and %v, want a refusal that changes nothing", err, got)
+	}
+}

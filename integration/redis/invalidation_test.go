@@ -146,6 +146,29 @@ func TestAnOldTagIsInvalidatedAtOnce(t *testing.T) {
 	}
 }
 
+// TestAnAbandonedInvalidationGetsItsMemory from a full cache, although its client never waits for that.
+func TestAnAbandonedInvalidationGetsItsMemory(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	address := livecluster.Start(t, 1, "--replicas", "1", "--memory", "512MiB", "--maxmemory-policy", "volatile-lru").Nodes[0].RESP
+	conn := dialPatiently(t, address)
+	for first := 0; first < 70_000; first += 1000 {
+		conn.must("EVAL", "for i = ARGV[1], ARGV[1] + 999 do redis.call('sadd', 'tag:all', 'page:' .. i .. string.rep('.', 1000)) end", 0, first)
+	}
+	conn.fillUntilEviction()
+	const script = `local names = redis.call('smembers', 'tag:all')
+		for i = 1, 2e7 do end
+		local again = redis.call('smembers', 'tag:all')
+		return redis.call('del', 'tag:all', names[1], again[1])`
+	suite.Eventually(t, "the tag is deleted", func() error {
+		_, err := redis.DoWithTimeout(dialPatiently(t, address).Conn, 150*time.Millisecond, "EVAL", script, 0) // closes after a timeout
+		if conn.must("EXISTS", "tag:all") != int64(0) {
+			return fmt.Errorf("it exists after %v", err)
+		}
+		return nil
+	})
+}
+
 // rewritePages stores live pages with their tag, again and again. It also reads some that it leaves alone, which must go together.
 func rewritePages(t *testing.T, address string, names int) (stop func()) {
 	var stopped atomic.Bool

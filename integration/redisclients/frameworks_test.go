@@ -292,6 +292,8 @@ func ageCache(t *testing.T, c *redis.Client, framework string, names int) (sampl
 			for i := 0; i < len(members); i += 5 {
 				p.Set(t.Context(), members[i].(string), "old", time.Hour)
 			}
+		})
+		inPipeline(t, c, func(p redis.Pipeliner) {
 			for i := 0; tag != "" && i < len(members); i += 1000 {
 				p.SAdd(t.Context(), tag, members[i:i+1000]...)
 			}

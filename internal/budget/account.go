@@ -26,12 +26,13 @@ type Account struct {
 	interrupted chan struct{}
 
 	// Of the present request, see reserve.go.
-	ticket  atomic.Int64 // its place in the queue; 0 before its first reservation
-	reading atomic.Bool
-	source  atomic.Int64
-	trying  atomic.Bool
-	denied  atomic.Int64
-	owner   atomic.Pointer[[]byte] // of its last claim
+	ticket   atomic.Int64 // its place in the queue; 0 before its first reservation
+	reading  atomic.Bool
+	source   atomic.Int64
+	trying   atomic.Bool
+	detached atomic.Pointer[detachment]
+	denied   atomic.Int64
+	owner    atomic.Pointer[[]byte] // of its last claim
 
 	mu     sync.Mutex
 	held   atomic.Int64         // changes under mu

@@ -52,7 +52,7 @@ func (w *waiter) wait(deadline time.Time) error {
 			w.presentClaim()
 		case <-late.C:
 			w.finish(w.shortage())
-		case <-w.seat.account.interrupted:
+		case <-w.seat.account.interruption():
 			w.finish(w.shortage())
 		}
 	}

@@ -103,6 +103,10 @@ func (a *Account) await(n int, kind waitKind, describe func() claim.Claim) error
 	isNew := a.beginRequestLocked()
 	a.mu.Unlock()
 	trying := a.trying.Load()
+	if d := a.detached.Load(); d != nil {
+		trying = false
+		describe = d.claim
+	}
 	deadline := time.Now().Add(MaxWait)
 	for _, s := range a.seats() {
 		granted := s.tryGrant(int64(n))
@@ -116,7 +120,7 @@ func (a *Account) await(n int, kind waitKind, describe func() claim.Claim) error
 		}
 	}
 	if n > 2*Allowance && a.node != nil {
-		a.node.budget.awaitCollection(a.interrupted)
+		a.node.budget.awaitCollection(a.interruption())
 	}
 	return nil
 }
@@ -150,6 +154,31 @@ func (a *Account) Try(run func()) (needed int64) {
 	run()
 	a.trying.Store(nested)
 	return a.denied.Load()
+}
+
+// detachment has the arguments of Detach.
+type detachment struct {
+	done  <-chan struct{}
+	owner []byte
+}
+
+func (d *detachment) claim() claim.Claim { return claim.Claim{Owner: d.owner, Uncertain: true} }
+
+// Detach calls run for a request that outlasts its connection, and so cannot start again. Its Await waits even within Try, and done takes
+// the place of Interrupt. Keys under the rule of owner are evicted first.
+func (a *Account) Detach(done <-chan struct{}, owner []byte, run func()) {
+	if a != nil {
+		a.detached.Store(&detachment{done: done, owner: owner})
+		defer a.detached.Store(nil)
+	}
+	run()
+}
+
+func (a *Account) interruption() <-chan struct{} {
+	if d := a.detached.Load(); d != nil {
+		return d.done
+	}
+	return a.interrupted
 }
 
 // SetReading says whether the following reservations are for a read, see [Room].

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/redis/redisconf"
-	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 )
 
@@ -106,16 +104,6 @@ func TestChangesOfRedis74(t *testing.T) {
 	if got := c.do("XINFO GROUPS log"); !strings.Contains(got, "entries-read :1 lag :0") {
 		t.Errorf("%s, want one entry read, and no lag", got)
 	}
-}
-
-func TestRunbooksCanTuneANode(t *testing.T) {
-	t.Parallel()
-	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), RedisServer: &startup.Front{Directives: redisconf.NewRuntime(nil, nil)}})
-	c := dial(t, addr)
-	c.want("CONFIG SET appendonly no activedefrag yes maxmemory-samples 10", "+OK")
-	c.want("MEMORY PURGE", "+OK")
-	c.wantPrefix("CONFIG SET timeout 5 no-such-directive 1", "-ERR Unknown option")
-	c.want("CONFIG GET timeout", "[timeout 0]")
 }
 
 func TestMemoryStatsCountKeys(t *testing.T) {

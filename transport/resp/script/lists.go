@@ -34,7 +34,7 @@ func (s *sandbox) beginList(n int, rest []byte) (inParts bool) {
 	}
 	missing := s.host.(listHost).Missing()
 	s.memoryCredit += 2 * missing
-	s.state.Expect(lua.ListSize(n) + missing) // in one step, because the script runs again after each wait for memory
+	s.state.Expect(lua.ListSize(n) + missing) // in one step, because a script without a lock runs again after each wait for memory
 	return true
 }
 

@@ -32,10 +32,14 @@ var errNeedsLock = op.Unavailable("the command must lock its prefixes")
 type lockScope struct {
 	prefixes prefixlock.Prefixes
 	groups   map[uint64]bool
+	owner    []byte // one of its keys or prefixes
 }
 
 // add reports whether the scope has grown.
 func (s *lockScope) add(key []byte, group uint64, user *access.User) (grown bool) {
+	if s.owner == nil {
+		s.owner = bytes.Clone(key)
+	}
 	if !s.groups[group] {
 		s.groups[group] = true
 		grown = true
@@ -127,6 +131,9 @@ func (t *Tx) scopeOfRun() *lockScope {
 	}
 	if t.scanning || t.expected != nil {
 		s.addAllGroups(t.source.groups)
+	}
+	if s.owner == nil && t.expected != nil {
+		s.owner = t.expected[0]
 	}
 	return s
 }

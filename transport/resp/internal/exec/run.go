@@ -69,7 +69,7 @@ func (b *batch) runUnderLock() *Tx {
 	t.source.job = nil
 	t.fail(l.take())
 	if t.err == nil {
-		b.execute(&run{tx: t, maxUnits: 1, begun: time.Now()})
+		j.Memory.Detach(l.run.Done(), j.scope.owner, func() { b.execute(&run{tx: t, maxUnits: 1, begun: time.Now()}) })
 		t.forgetKeys()
 	}
 	t.err = cmp.Or(l.endRun(), t.err) // the end of the run's context causes other errors
