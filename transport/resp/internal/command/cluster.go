@@ -98,7 +98,7 @@ func newClusterGuard(q Request, flags scriptFlags) (clusterGuard, error) {
 	return clusterGuard{rules: q.Cluster, oneSlot: flags.oneSlot, slot: slot}, err
 }
 
-// admit returns why the script may not call a command, in the words of Redis 7.2.
+// admit returns why the script may not call a command, in the words of Redis 7.4.
 func (g *clusterGuard) admit(q Request) error {
 	if g.rules == nil {
 		return nil
@@ -113,7 +113,7 @@ func (g *clusterGuard) admitSlot(q Request) error {
 	slot, err := q.Slot()
 	switch {
 	case err != nil:
-		return wire.Error("ERR Script attempted to access a non local key in a cluster node")
+		return wire.Error("ERR Command '" + q.Name + "' in script attempted to access keys that don't hash to the same slot")
 	case g.slot == NoSlot:
 		g.slot = slot
 	case g.oneSlot && slot != NoSlot && slot != g.slot:
