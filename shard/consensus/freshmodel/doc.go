@@ -15,9 +15,10 @@
 //   - read: a read loads the mark of its key, and looks whether there is a lease by the present time.
 //     The order of these two is free. Then it waits until the state has reached the mark, or the end
 //     of the log if that is nearer. Then it reads the state.
-//   - pass: at a leader that has released an entry of its own term, a read of one key waits only for
-//     entries that are committed and on the leader's disk. Nobody has seen later ones: a successor
-//     releases nothing before this holder has left its term.
+//   - pass: at a leader that has released an entry of its own term, a read loads no mark. Nobody has
+//     seen more than its state shows: it tells others of its own entries only after it has applied
+//     them, and a successor releases nothing before this holder has left its term. Entries of older
+//     terms may be told before they are applied, so that all replicas replay a log at the same time.
 //   - lease: a replica notes the time, and asks the leader. The leader makes it a holder, and then
 //     notes up to which index entries are released. A majority confirms the leader's term. The lease
 //     begins when the state has reached the index. It ends a fixed time after the question. A leader

@@ -16,6 +16,7 @@ const (
 	oldClock
 	unreadyPasses
 	followerPasses
+	tellUnapplied
 	announcementAssumed
 
 	leaseForever
@@ -96,8 +97,9 @@ var faults = []struct {
 	{markOfNewestKey, "mark", "of two keys that share a mark, only the newer one waits", group{readers: atB, writes: 2, terms: 1, span: 2, otherKey: true, sharedMarks: true}},
 	{removedAwaited, "read", "a read waits for an entry that was removed from the log", group{readers: atA, writes: 2, terms: 2, span: 1}},
 	{oldClock, "read", "a read trusts a lease that was found before the read began", group{readers: atB, writes: 1, terms: 1, span: 1}},
-	{unreadyPasses, "pass", "a leader trusts its commit index before it has released an entry of its term", group{readers: atB, writes: 1, terms: 2, span: 1, still: true}},
+	{unreadyPasses, "pass", "a leader trusts its state before it has released an entry of its term", group{readers: atB, writes: 1, terms: 2, span: 1, still: true}},
 	{followerPasses, "pass", "a replica that leads no longer trusts its commit index", group{readers: atA, writes: 1, terms: 2, span: 1, still: true}},
+	{tellUnapplied, "pass", "followers hear of a commit before the leader has applied it", group{readers: atAB, writes: 1, terms: 1, span: 1, still: true}},
 	{announcementAssumed, "announce", "a follower takes a new lease for a sign that it was told of all commits", group{readers: atB, writes: 1, terms: 1, span: 2}},
 
 	{leaseForever, "lease", "a lease never ends", group{readers: atB, writes: 1, terms: 1, span: 2}},

@@ -138,13 +138,13 @@ func (g *group) raise(r *replica, index uint8) {
 	}
 }
 
-// boundOf returns which entry a read of a key must show. A leader's read passes the entries that nobody can have seen. Reads that
+// boundOf returns which entry a read of a key must show. A leader's read passes all entries that it has not applied. Reads that
 // wait for the mark instead show no older state, so they need no steps of their own.
 func (g *group) boundOf(r *replica, key int) uint8 {
 	mark := g.markOf(r, key)
 	switch {
 	case r.leads && (r.ready() || g.fault == unreadyPasses):
-		return min(mark, r.committed(), r.disk)
+		return 0
 	case !r.leads && g.fault == followerPasses:
 		return min(mark, max(r.commit, r.applied))
 	}

@@ -63,9 +63,13 @@ func (g *group) tell(s state, a, b int, then then) {
 	if !leader.leads || r.term > leader.term {
 		return
 	}
-	to := leader.applied
-	if g.fault == tellEarly {
+	releasable := min(leader.committed(), leader.disk, leader.heldBy())
+	to := max(leader.applied, min(releasable, leader.olderEntries()))
+	switch g.fault {
+	case tellEarly:
 		to = leader.committed()
+	case tellUnapplied:
+		to = max(to, releasable)
 	}
 	to = min(to, leader.match[b])
 	if to <= r.applied {
@@ -77,6 +81,14 @@ func (g *group) tell(s state, a, b int, then then) {
 		r.forgetOthers()
 	}
 	then(s, "%s tells %s what is released, and it applies that", a, b)
+}
+
+// olderEntries returns how many entries of the log are of earlier terms.
+func (r *replica) olderEntries() (n uint8) {
+	for n < r.size && r.log[n].term < r.term {
+		n++
+	}
+	return n
 }
 
 // install sends b a snapshot in place of entries. So b has no marks for them.

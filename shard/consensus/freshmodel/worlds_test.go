@@ -9,6 +9,7 @@ var worlds = []struct {
 }{
 	{name: "reads at a follower", world: group{readers: atB, writes: 1, terms: 2, span: 2}},
 	{name: "reads at the first leader", world: group{readers: atA, writes: 1, terms: 2, span: 2}},
+	{name: "reads at a leader and a follower, one term", world: group{readers: atAB, writes: 2, terms: 1, span: 1, ownDisk: true}},
 	{name: "reads at two followers", world: group{readers: atBC, writes: 2, terms: 1, span: 1}},
 	{name: "reads that look at the clock before the mark", change: clockFirst, world: group{readers: atB, writes: 1, terms: 2, span: 1}},
 	{name: "such reads at the first leader", change: clockFirst, world: group{readers: atA, writes: 1, terms: 2, span: 1}},
