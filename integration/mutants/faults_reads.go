@@ -1,5 +1,8 @@
 package main
 
+// tellUnapplied lets followers apply an entry before their leader does.
+var tellUnapplied = edit{`request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.commitLimit())`, ``}
+
 // readFaults break reads, also those of values that clients keep.
 var readFaults = []fault{
 	// Reads.
@@ -28,8 +31,13 @@ var readFaults = []fault{
 	},
 	{
 		name: "tellearly", what: "Followers hear of a commit before all replicas with leases have the entry.",
-		edits: []edit{{`request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.holders.released())`, ``}},
+		edits: []edit{{`request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.holders.released())`, ``}, tellUnapplied},
 		nets:  []net{{"TestNobodyShowsAnEntryThatAHolderLacks"}},
+	},
+	{
+		name: "tellunapplied", what: "Followers show an entry that their leader has not applied.",
+		edits: []edit{tellUnapplied},
+		nets:  []net{{"TestSimNoFollowerShowsMoreThanItsLeader"}},
 	},
 	{
 		name: "nomarks", what: "Replicas do not note which keys the received entries change.",
@@ -38,7 +46,7 @@ var readFaults = []fault{
 	},
 	{
 		name: "halfreceived", what: "A replica does not look at the marks, although its state lacks entries that it has received.",
-		edits: []edit{{`x.whole = r.group.FSM.Applied() >= received`, `x.whole, received = true, 0`}},
+		edits: []edit{{`	if s.latest {`, `	if true {`}},
 		nets:  []net{freshReads},
 	},
 	{

@@ -50,7 +50,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "tellbeforedisk", what: "A leader lets followers apply such an entry.",
-		edits: []edit{{`request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.logs.durable())`, ``}},
+		edits: []edit{{`request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.logs.durable())`, ``}, tellUnapplied},
 		nets:  []net{agreement, {"TestEntryOnTwoDisksOfThreeIsAcknowledgedNotBefore"}},
 	},
 	{

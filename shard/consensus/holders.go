@@ -308,11 +308,13 @@ type releasedTransport struct {
 	holders *holders
 	moves   *moves // nil if the state is small
 	ctx     context.Context
+	// commitLimit returns up to which index followers may apply, see [Replica.commitLimit].
+	commitLimit func() uint64
 }
 
 // newReleasedTransport wraps a transport. It must have all methods that Raft's own transports have.
-func newReleasedTransport(ctx context.Context, t raft.Transport, logs *aheadLogs, h *holders, m *moves) releasedTransport {
-	return releasedTransport{t, t.(raft.WithPreVote), t.(raft.WithClose), logs, h, m, ctx}
+func newReleasedTransport(ctx context.Context, t raft.Transport, logs *aheadLogs, h *holders, m *moves, commitLimit func() uint64) releasedTransport {
+	return releasedTransport{t, t.(raft.WithPreVote), t.(raft.WithClose), logs, h, m, ctx, commitLimit}
 }
 
 // AppendEntries sends a request of Raft.
@@ -326,6 +328,7 @@ func (t releasedTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddre
 	}
 	t.holders.lead(request.Term)
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.holders.released())
+	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.commitLimit())
 	sent := time.Now()
 	t.holders.expect(id, sent)
 	err := t.Transport.AppendEntries(id, addr, request, answer)

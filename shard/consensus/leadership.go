@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,7 @@ type leadership struct {
 	// ready is the term whose first entry this replica has applied as the leader, or 0. Only watch writes it. It lags behind Raft, so
 	// readyTerm checks it against Raft's term and role.
 	ready     atomic.Uint64
+	inherited atomic.Uint64                 // the end of the log before the first entry of the last term that this replica has won
 	leaderCtx atomic.Pointer[leaderContext] // never nil; watch ends and replaces it after each change
 	changing  atomic.Int32                  // 1 while a change of the members is not committed, otherwise 0
 
@@ -163,6 +165,15 @@ func (l *leadership) actingTerm() uint64 {
 
 // Leads reports whether this replica may act as the group's leader.
 func (r *Replica) Leads() bool { return r.leadership.readyTerm() != 0 }
+
+// commitLimit returns up to which index followers may apply. No follower shows more than a replica that Leads, so reads there wait for no
+// entry. A new leader applies its inherited entries before it Leads, and followers need not wait for that.
+func (r *Replica) commitLimit() uint64 {
+	if r.Dormant() != nil {
+		return math.MaxUint64
+	}
+	return max(r.Applied(), r.leadership.inherited.Load())
+}
 
 // LedFor reports whether this replica has led for at least d.
 func (r *Replica) LedFor(d time.Duration) bool { return r.leadership.ledFor(d) }

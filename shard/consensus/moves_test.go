@@ -40,7 +40,7 @@ func TestOnlyReplicasThatJoinGetTheirDataSlowly(t *testing.T) {
 		slow := &moves{perSecond: func() int64 { return rate }, turn: make(chan struct{}, 1)}
 		start := time.Now()
 		send := func(id raft.ServerID, seconds int64, m *moves) time.Duration {
-			transport := newReleasedTransport(t.Context(), devouring{}, logs, members, m)
+			transport := newReleasedTransport(t.Context(), devouring{}, logs, members, m, nil)
 			var answer raft.InstallSnapshotResponse
 			err := transport.InstallSnapshot(id, "", &raft.InstallSnapshotRequest{LastLogIndex: 500}, &answer, io.LimitReader(zeros{}, seconds*rate))
 			if (err == nil) != (id != "late") {
@@ -65,7 +65,7 @@ func TestOnlyReplicasThatJoinGetTheirDataSlowly(t *testing.T) {
 		}
 		stopped, stop := context.WithCancel(t.Context())
 		stop()
-		last := newReleasedTransport(stopped, devouring{}, logs, members, &moves{perSecond: slow.perSecond, turn: make(chan struct{}, 1)})
+		last := newReleasedTransport(stopped, devouring{}, logs, members, &moves{perSecond: slow.perSecond, turn: make(chan struct{}, 1)}, nil)
 		if err := last.InstallSnapshot("n3", "", &raft.InstallSnapshotRequest{LastLogIndex: 500}, new(raft.InstallSnapshotResponse), io.LimitReader(zeros{}, 10*rate)); !errors.Is(err, context.Canceled) {
 			t.Errorf("a stopping replica sends a snapshot: %v", err)
 		}

@@ -3,12 +3,9 @@ package redis
 import (
 	"testing"
 	"time"
-
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
-	"github.com/ringraft/ringraft/op"
 )
 
-func TestSimOnlySingleReadsPassAWriteInFlight(t *testing.T) {
+func TestSimALeadersReadsPassAWriteInFlight(t *testing.T) {
 	onMachines(t, func(t *testing.T, m *machines) {
 		reader := m.fronts[m.master].Dial()
 		writer := m.fronts[m.master].Dial()
@@ -19,17 +16,8 @@ func TestSimOnlySingleReadsPassAWriteInFlight(t *testing.T) {
 		}
 		time.Sleep(machineTrip / 4)
 		m.wantRounds(reader, "GET {k}a", "old", 0)
-
-		var burst []op.Lookup
-		for _, key := range [][]byte{[]byte("{k}a"), []byte("{k}b")} {
-			burst = append(burst, op.Lookup{Key: key, Slot: testhash.Hash().SlotOf(key), Fresh: true})
-		}
-		for size, want := range map[int]int{1: 1, 2: 0} {
-			answered := m.Nodes[m.master].Node.LookUp(burst[:size], func(int, *op.Result) bool { return true })
-			if answered != want {
-				t.Errorf("%d of %d reads passed the write, want %d", answered, size, want)
-			}
-		}
+		m.wantRounds(reader, "MGET {k}a {k}b", "old old", 0)
+		m.wantRounds(reader, "STRLEN {k}b", "3", 0)
 
 		if reply, err := writer.Read(); reply != "+OK\r\n" {
 			t.Fatalf("MSET: %q, %v", reply, err)

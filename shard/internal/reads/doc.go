@@ -2,8 +2,8 @@
 //
 // A read at level Fresh, the default, takes the first way that works:
 //
-//  1. The replica here has a lease, and has applied each received entry that may change the key. It answers from memory (fresh.go).
-//     [Reader.LookUp] does that for a whole pipeline (reader.go).
+//  1. The replica here has a lease. It leads, or has applied each received entry that may change the key. It answers from memory (fresh.go).
+//     [Reader.LookUp] does that for a whole pipeline (burst.go).
 //  2. This node leads. It asks a majority whether it still does, and then answers (levels.go).
 //  3. All waiting reads of the group go to the leader in one call (remote.go). The leader answers them, unless the replica here is as far
 //     as its own (latest.go).
