@@ -81,6 +81,7 @@ func (fl *flushes) markFlushed(databases database.Set) {
 	fl.rank = 0
 	fl.queue = nil
 	fl.records.flushed.Index = fl.records.feed.Index()
+	fl.records.feed.changes.ofAll = fl.records.feed.Index()
 	for class := range flushmark.Classes {
 		if flushmark.Includes(databases, class) {
 			fl.records.flushClass(class)

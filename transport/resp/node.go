@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/readbatch"
 	"github.com/ringraft/ringraft/internal/roster"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -64,6 +65,19 @@ func (noLocalGroups) WatchKey([]byte) op.KeyWatch { return nil }
 type clusterMember interface {
 	Roster() *roster.Roster
 	Proposed(group, index uint64) bool
+}
+
+// batchReader is what a Node may offer besides. Without it, each remote read is a request of its own.
+type batchReader interface {
+	ReadBatches() *readbatch.Client
+}
+
+// readBatchesOf returns nil if a node has none.
+func readBatchesOf(node Node) *readbatch.Client {
+	if reader, ok := node.(batchReader); ok {
+		return reader.ReadBatches()
+	}
+	return nil
 }
 
 // batchMark is the first byte of commands that a node with release 1.0.0 forwards to a leader. If the answer is empty, it runs them itself.

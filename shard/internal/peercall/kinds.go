@@ -31,6 +31,7 @@ const (
 	Divide        Kind = 57 // for the meta leader: the usage of a group has changed. Nothing → whether this node leads
 	Samples       Kind = 58 // for a group's leader: a sampling.Report → sampling.Rates
 	Timed         Kind = 60 // the body of another call, its kind, and the cluster time by which it must arrive → its answer
+	ReadBatch     Kind = 61 // reads of any groups of this node → see package readbatch
 
 	// These and Confirm consist of claims: a group and a term each. The number of the sender's quiet
 	// connection to this node can follow. All numbers have eight bytes.

@@ -8,6 +8,8 @@
 //  3. All waiting reads of the group go to the leader in one call (remote.go). The leader answers them, unless the replica here is as far
 //     as its own (latest.go).
 //
+// Redis pipelines try package readbatch first, if a group has no replica here (batches.go).
+//
 // Weaker levels need no lease (levels.go). A read may wait for a transaction (unfinished.go), or for a change (wait.go, arrivals.go).
 // It reports keys that would be evicted soon (touches.go). Scripts and transactions read through executor.go.
 //

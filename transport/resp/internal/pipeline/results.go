@@ -18,6 +18,7 @@ func (p *Pipeline) endStep() {
 	defer p.session.Account.EndRequest()
 	p.client.StepEnded()
 	p.reviewCalls()
+	p.endReadBatch()
 	p.running = nil
 	tracked := p.tracked
 	if tracked == nil {

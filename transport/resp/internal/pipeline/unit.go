@@ -66,6 +66,7 @@ type unit struct {
 	alone      bool          // it shares no commit
 	long       bool          // it gets more time
 	largeReply bool          // its result fits into no message between nodes
+	declined   bool          // by a read batch
 	order      readOrder     // of a read, as of the last plan
 	lacks      int32         // bytes of memory for which a postponed read waits
 
