@@ -42,7 +42,9 @@ func (b *batch) runFirstJobs() (t *Tx, jobs int) {
 	}
 	maxUnits := math.MaxInt
 	for maxUnits > 0 {
-		r := run{tx: b.newTx(), maxUnits: maxUnits, begun: time.Now()}
+		r := run{tx: b.newTx(), maxUnits: maxUnits}
+		r.tx.prefetch(b.jobs)
+		r.begun = time.Now()
 		b.execute(&r)
 		if !r.interrupted {
 			return r.tx, r.jobs

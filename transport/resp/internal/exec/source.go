@@ -22,16 +22,17 @@ type source struct {
 	now    int64 // the time of the run: clock, unless it has a due time
 	due    int64 // in group time, or 0; see expiry.go
 	// fresh makes each read show the latest state: it goes through the caller, unless its key has a stamp. job is set with it.
-	fresh  bool
-	job    *Job
-	stale  bool                    // a read has fallen back to level Local, see Job.MayBeStale
-	missed []uint64                // groups whose replica here could not answer
-	viewed []uint64                // groups whose replica here has answered
-	latest int64                   // the latest group time at which a record was read
-	lock   *prefixLock             // may be nil
-	slots  map[slotRange]*slotKeys // see presence.go
-	ahead  readAhead
-	oneKey [1][]byte // memory for stamp
+	fresh      bool
+	job        *Job
+	stale      bool                    // a read has fallen back to level Local, see Job.MayBeStale
+	missed     []uint64                // groups whose replica here could not answer
+	viewed     []uint64                // groups whose replica here has answered
+	latest     int64                   // the latest group time at which a record was read
+	lock       *prefixLock             // may be nil
+	slots      map[slotRange]*slotKeys // see presence.go
+	ahead      readAhead
+	prefetched map[string]op.Result // by key: inspections, see prefetch.go
+	oneKey     [1][]byte            // memory for stamp
 
 	// The present read of a replica. The function is made once, since it escapes.
 	key, pageKey []byte
@@ -161,7 +162,10 @@ func (s *source) record(ctx context.Context, key []byte, stamped bool) (found, *
 	if s.recordHere(ctx, key, stamped) {
 		return s.found.at(s.due), nil
 	}
-	res := s.ask(ctx, op.Get{Key: key, Inspect: true})
+	res, prefetched := s.prefetched[string(key)]
+	if !prefetched {
+		res = s.ask(ctx, op.Get{Key: key, Inspect: true})
+	}
 	f := s.inspected(&res)
 	f.copied = len(res.Value)
 	return f, res.Err
