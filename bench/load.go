@@ -82,7 +82,9 @@ func (l *Load) pace() pace {
 		return newClosedLoop(requests)
 	}
 	loop := newOpenLoop(l.Rate, l.Backlog, l.Duration, requests)
-	if _, ownConnections := l.Store.(*Sockets); ownConnections || l.Batch > 1 {
+	_, sockets := l.Store.(*Sockets)
+	_, clusterSockets := l.Store.(*redisCluster)
+	if sockets || clusterSockets || l.Batch > 1 {
 		return loop // the callers take turns, so that all connections carry the load
 	}
 	return newDispatcher(loop)

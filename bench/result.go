@@ -45,7 +45,8 @@ type Description struct {
 	Target    string    `json:"target"` // cluster, wire or resp
 	Reads     float64   `json:"reads"`  // share, 0 to 1
 	Level     string    `json:"read_level,omitempty"`
-	Rate      float64   `json:"rate,omitempty"` // requests/s offered; 0: a closed loop
+	Rate      float64   `json:"rate,omitempty"`       // requests/s offered; 0: a closed loop
+	MaxP99    float64   `json:"max_p99_ms,omitempty"` // the limit under which Rate is the highest that was found
 	Clients   int       `json:"clients"`
 	Pipeline  int       `json:"pipeline"`
 	Keys      int       `json:"keys"`
@@ -58,6 +59,8 @@ type Description struct {
 	Txns      bool      `json:"txns,omitempty"`  // a request sets two keys in a transaction
 	Adds      string    `json:"adds,omitempty"`  // count: a request adds 1 to a counter; incr: in a write of its own
 	Watchers  int       `json:"watchers,omitempty"`
+
+	ClusterClient bool `json:"cluster_client,omitempty"` // RESP requests go to the master of their key
 }
 
 // Point is a part of the measurement. At is its end, in seconds from the start.

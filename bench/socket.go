@@ -43,7 +43,11 @@ type Sockets struct {
 // Caller returns a caller with its own connection. It dials at the first batch, and again after a
 // failure.
 func (s *Sockets) Caller(n int) Caller {
-	return &socket{node: s.nodes[n%len(s.nodes)], timeout: s.timeout, tls: s.TLS, hello: s.hello, dialect: s.speak()}
+	return s.socketTo(s.nodes[n%len(s.nodes)])
+}
+
+func (s *Sockets) socketTo(node string) *socket {
+	return &socket{node: node, timeout: s.timeout, tls: s.TLS, hello: s.hello, dialect: s.speak()}
 }
 
 // Groups returns 1, because a connection does not know which group answers.
@@ -58,6 +62,8 @@ type socket struct {
 	timeout time.Duration
 	tls     *tls.Config
 	hello   []command
+	// oneOfMany says that its caller writes to other sockets before it reads.
+	oneOfMany bool
 
 	conn     *stream.Socket // nil before the first batch, and after a failure
 	deadline time.Time      // the connection's
@@ -71,6 +77,12 @@ type command []byte
 var errUnanswered = errors.New("no answer yet")
 
 func (s *socket) Do(ctx context.Context, batch []Request) {
+	s.send(ctx, batch)
+	s.receive(batch)
+}
+
+// send writes a batch. If that fails, it ends the requests and the connection.
+func (s *socket) send(ctx context.Context, batch []Request) {
 	if err := s.connect(ctx); err != nil {
 		for i := range batch {
 			batch[i].Err = err
@@ -80,8 +92,17 @@ func (s *socket) Do(ctx context.Context, batch []Request) {
 	for i := range batch {
 		batch[i].Err = errUnanswered
 	}
-	if err := s.exchange(batch); err != nil {
-		_ = s.Close() // the reason at hand says more
+	if err := s.write(batch); err != nil {
+		s.fail(batch, err)
+	}
+}
+
+// receive reads the answers to the last send.
+func (s *socket) receive(batch []Request) {
+	if s.conn == nil {
+		return
+	}
+	if err := s.readAll(s.in, batch); err != nil {
 		s.fail(batch, err)
 	}
 }
@@ -123,19 +144,20 @@ func (s *socket) greet() error {
 	return nil
 }
 
-func (s *socket) exchange(batch []Request) error {
+func (s *socket) write(batch []Request) error {
 	if err := s.setDeadline(); err != nil {
 		return err
 	}
 	s.out = s.append(reuse.Empty(s.out), batch)
+	if s.oneOfMany {
+		_, err := s.conn.Write(s.out)
+		return err
+	}
 	n, err := s.conn.Ask(s.out)
 	if err == nil && n < len(s.out) {
 		_, err = s.conn.Write(s.out[n:])
 	}
-	if err != nil {
-		return err
-	}
-	return s.readAll(s.in, batch)
+	return err
 }
 
 // setDeadline gives a batch its time. It may be an eighth longer: to change the deadline
@@ -150,6 +172,7 @@ func (s *socket) setDeadline() error {
 }
 
 func (s *socket) fail(batch []Request, reason error) {
+	_ = s.Close() // the reason at hand says more
 	for i := range batch {
 		switch r := &batch[i]; {
 		case r.Err != errUnanswered:

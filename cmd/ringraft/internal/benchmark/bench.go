@@ -33,12 +33,16 @@ How requests are sent:
            Latency counts from the time when a request was due. If more than --backlog
            requests wait, the others are not sent, and count as unsent.
 
+--max-p99 finds the highest --rate whose p99 stays under a limit, without a failed request. It
+takes up to eight times --duration, and prints the result of that rate.
+
 Where they go:
   default  to the cluster, with the Go client
   --wire   to the nodes --endpoints in turn, with a plain connection per client. For reads
            that any node can answer. A client sends --pipeline requests in one write, and
            the next ones when all are answered.
-  --resp   the same, to Redis servers
+  --resp   the same, to Redis servers. For Redis Cluster, or the port of --resp-cluster,
+           add --cluster-client.
 With --certs, all of them use TLS.
 
 The keys are bench:0, bench:1 and so on. They stay in the cluster. If the load reads, all
@@ -47,11 +51,12 @@ keys are stored first, unless you give --no-fill. A read that finds no key count
 JSON, the default output: {"ops_per_s","p50_ms","p99_ms","p999_ms","max_ms","max_gap_ms",
 "max_group_gap_ms","ok","errors","unknown","unsent","seconds","load","series"}.
 docs/reference/benchmarks.md explains the fields.
-Exit code 5: nothing was answered for 10 s.
+Exit code 5: nothing was answered for 10 s, or no rate has met --max-p99.
 
 Examples:
   ringraft bench --op set --clients 256
   ringraft bench --reads 90% --rate 50000 --zipf 0.99 --report report.html
+  ringraft bench --resp 10.0.0.1:6379 --reads 90% --pipeline 16 --max-p99 10ms
   ringraft bench --op get --read local --wire --clients 50 --pipeline 16
   ringraft bench --resp 127.0.0.1:6379 --resp-wait 1 --clients 64 > redis.json
   ringraft bench compare redis.json ringraft.json`,
@@ -85,7 +90,7 @@ func runBench(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	if _, err := b.run(ctx, cmd, b.warmup, "warming up, ms"); err != nil {
 		return err
 	}
-	result, failure := b.run(ctx, cmd, b.load.Duration, "measuring, ms")
+	result, failure := b.measure(ctx, cmd)
 	if failures := result.Errors + result.Unknown; failures > 0 {
 		cmd.Note("%d requests failed; the first: %v", failures, result.FirstError)
 	}

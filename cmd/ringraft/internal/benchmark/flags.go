@@ -41,6 +41,7 @@ func benchFlags() []cli.Flag {
 		&cli.IntFlag{Name: "pipeline", Usage: "`NUMBER` of requests that each client has in flight, 1 to 1024", Value: 1},
 		&cli.IntFlag{Name: "connections", Usage: "`NUMBER` of connections to each node, shared by all clients, 1 to 64", Value: 2},
 		&cli.Float64Flag{Name: "rate", Usage: "target `REQUESTS` per second", DefaultText: "unlimited"},
+		&cli.DurationFlag{Name: "max-p99", Usage: "find the highest rate whose p99 stays under `TIME`, such as 10ms", DefaultText: "no search"},
 		&cli.IntFlag{Name: "backlog", Usage: "with --rate: `REQUESTS` that may wait for a free client", DefaultText: "one second of --rate"},
 		&cli.IntFlag{Name: "keys", Usage: "`NUMBER` of keys, 1 to 100000000", Value: 100_000},
 		&cli.BoolFlag{Name: "no-fill", Usage: "do not store the keys before reading them"},
@@ -52,6 +53,7 @@ func benchFlags() []cli.Flag {
 		&cli.DurationFlag{Name: "warmup", Usage: "`TIME` to run before measuring", Value: 2 * time.Second},
 		&cli.BoolFlag{Name: "wire", Usage: "use a plain connection per client instead of the Go client"},
 		&cli.StringFlag{Name: "resp", Usage: "measure the Redis servers, or Redis ports of Ringraft, at `HOST:PORT,…`. --read works with Ringraft only"},
+		&cli.BoolFlag{Name: "cluster-client", Usage: "with --resp: send each request to the master of its key, as clients of Redis Cluster do"},
 		console.RedisTLSFlag(),
 		console.RedisCAFlag(),
 		&cli.IntFlag{Name: "resp-wait", Usage: "after each write, WAIT for `NUMBER` replicas, 0 to 64"},
@@ -91,6 +93,7 @@ func (b *benchRun) readTarget(f *console.Flags) {
 	d := &b.described
 	d.Target, d.Clients, d.Pipeline = onCluster, f.Int("clients", 1, bench.MaxCallers), f.Int("pipeline", 1, bench.MaxBatch)
 	d.Wait = f.Int("resp-wait", 0, 64)
+	d.ClusterClient = f.CLI.Bool("cluster-client")
 	d.Watchers = f.Int("watchers", 0, 1000)
 	d.Locks, d.Jobs = f.CLI.String("op") == opLock, f.CLI.String("op") == opJob
 	d.Txns = f.CLI.String("op") == opTxn
@@ -117,6 +120,8 @@ func (b *benchRun) readTarget(f *console.Flags) {
 		f.Reject(console.Usagef("--connections cannot be used with --wire and --resp, where each client has its own connection"))
 	case d.Target != onCluster && (d.Locks || d.Jobs || d.Adds != "" || d.Watchers > 0):
 		f.Reject(console.Usagef("--op lock, job, count and incr, and --watchers cannot be used with --wire and --resp"))
+	case d.ClusterClient && (d.Target != onRESP || d.Txns):
+		f.Reject(console.Usagef("--cluster-client needs --resp, and cannot be used with --op txn"))
 	case d.Txns && f.CLI.IsSet("ttl"):
 		f.Reject(console.Usagef("--ttl cannot be used with --op txn"))
 	case d.Target != onRESP && f.CLI.IsSet("resp-wait"):
@@ -192,6 +197,16 @@ func (b *benchRun) readPace(f *console.Flags) {
 		b.load.Duration = longestRun
 	}
 	b.described.Rate = rate
+	if f.CLI.IsSet("max-p99") {
+		b.readLatencyLimit(f)
+	}
+}
+
+func (b *benchRun) readLatencyLimit(f *console.Flags) {
+	if f.CLI.IsSet("rate") || f.CLI.IsSet("requests") {
+		f.Reject(console.Usagef("--max-p99 cannot be used with --rate and --requests"))
+	}
+	b.described.MaxP99 = float64(f.Duration("max-p99", time.Microsecond, time.Minute)) / float64(time.Millisecond)
 }
 
 // connect joins the load with its store. The session closes what it opens.
@@ -205,7 +220,13 @@ func (b *benchRun) connect(ctx context.Context, cmd *console.Invocation) error {
 		})
 		servers.TLS = cmd.RedisTLS()
 		b.load.Store, b.filler = servers, servers
-		return cmd.UsageErr
+		if cmd.UsageErr != nil || !b.described.ClusterClient {
+			return cmd.UsageErr
+		}
+		masters, err := bench.NewRedisCluster(ctx, servers)
+		b.load.Store = masters
+		b.filler = masters
+		return err
 	}
 	nodes := addresses(&cmd.Flags, "endpoints")
 	if b.described.Target == onWire && user != "" {
