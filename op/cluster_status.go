@@ -50,6 +50,8 @@ type NodeStatus struct {
 	// Forwarded counts the requests that it has passed to other nodes, and CrossGroupTxns the two-phase commits that it has coordinated.
 	Forwarded      int64 `codec:"forwarded,omitempty"`
 	CrossGroupTxns int64 `codec:"cross_group_txns,omitempty"`
+	// OrderedCommands counts the Redis commands that have taken further commits to keep the order of their pipeline over several groups.
+	OrderedCommands int64 `codec:"ordered_commands,omitempty"`
 	// LostWrites says that it keeps committed entries which their group has lost.
 	LostWrites bool `codec:"lost_writes,omitempty"`
 	// Clock is zero up to release 1.2.

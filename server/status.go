@@ -79,6 +79,9 @@ func (n *Node) countRequests(s *op.NodeStatus) {
 	}
 	var durations usage.Histogram
 	for _, front := range n.counted {
+		if redis, counts := front.(interface{ OrderedCommands() int64 }); counts {
+			s.OrderedCommands += redis.OrderedCommands()
+		}
 		for _, counts := range front.Usage {
 			if calls := counts.Calls.Load(); calls > 0 {
 				s.Answered += calls

@@ -30,10 +30,11 @@ all nodes, the settings and the last events, too. It has no keys, no values and 
 is safe to share. With an archive, it also shows the age of the newest restore point.
 If keys are evicted, it shows the hit rate to expect with more memory.
 In a sharded cluster, it counts forwarded requests and transactions over several groups.
+It also notices pipelines that would be faster without an order over groups.
 With ten or more nodes, similar findings share a line, unless you pass --all.
 
 JSON: {"findings":[...],"version","time","status":{...},"nodes":[...],"settings":{...},"events":[...]}
-and "traffic":{"requests","forwarded","cross_group_transactions"}
+and "traffic":{"requests","forwarded","cross_group_transactions","ordered_commands"}
 If keys are evicted also: "forecast":{"points":[...],"reason","samples","evicted_age"}
 With an archive also: "archive":{"location","newest","age_ms","warnings":[...]}
 

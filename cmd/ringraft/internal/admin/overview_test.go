@@ -148,3 +148,19 @@ func TestDoctorNamesARangeThatIsTooSmall(t *testing.T) {
 		t.Errorf("found %q, and %q without a fault", found, smallRanges(nodes[:1]))
 	}
 }
+
+func TestDoctorNamesFasterWaysThanTheOrderOverGroups(t *testing.T) {
+	t.Parallel()
+	for want, c := range map[string]struct {
+		nodes   int
+		ordered int64
+	}{"": {3, 19}, "--groups 1": {3, 20}, "--resp-order key": {3, 900}, "Redis Cluster clients": {50, 20}} {
+		m, _ := fiftyNodes(t, 4)
+		m.Nodes = m.Nodes[:c.nodes]
+		status := op.NodeStatus{Redis: "n:6379", Answered: 1000, CrossGroupTxns: 10, OrderedCommands: c.ordered}
+		found := newTraffic(m, []op.NodeStatus{status}).findings(m)
+		if len(found) != min(len(want), 1) || !strings.Contains(strings.Join(found, ""), want) {
+			t.Errorf("%+v: got %q, want %q", c, found, want)
+		}
+	}
+}

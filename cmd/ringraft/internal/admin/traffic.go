@@ -8,7 +8,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// This file has doctor's findings about the routing of requests in a sharded cluster.
+// This file has doctor's findings about the routing of requests in a cluster with several groups.
 
 const (
 	// fewRequests is the smallest sample that gets advice.
@@ -17,6 +17,8 @@ const (
 	// a whole pipeline.
 	forwardedShare = 4
 	spanningShare  = 200
+	// orderedShare is the same for commands that keep an order over groups. Each costs as much as ten reads.
+	orderedShare = 50
 )
 
 // traffic sums the counts of the nodes since their start.
@@ -24,6 +26,7 @@ type traffic struct {
 	Requests  int64 `json:"requests"`
 	Forwarded int64 `json:"forwarded"`
 	Spanning  int64 `json:"cross_group_transactions"`
+	Ordered   int64 `json:"ordered_commands"`
 
 	sharded     bool // some nodes lack some groups
 	servesRedis bool
@@ -37,6 +40,7 @@ func newTraffic(m placement.Map, nodes []op.NodeStatus) traffic {
 		t.Requests += n.Answered
 		t.Forwarded += n.Forwarded
 		t.Spanning += n.CrossGroupTxns
+		t.Ordered += n.OrderedCommands
 		t.servesRedis = t.servesRedis || n.Redis != "" || n.RedisCluster != ""
 		t.standalone = t.standalone || n.Standalone
 		if t.port == "" {
@@ -52,16 +56,28 @@ func (t traffic) String() string {
 
 // findings says how Redis clients could use the cluster better.
 func (t traffic) findings(m placement.Map) (found []string) {
-	if !t.sharded || !t.servesRedis || t.Requests < fewRequests {
+	if !t.servesRedis || t.Requests < fewRequests {
 		return nil
 	}
-	if t.Forwarded*forwardedShare >= t.Requests {
+	if t.sharded && t.Forwarded*forwardedShare >= t.Requests {
 		found = append(found, "nodes forward many requests: "+t.portAdvice(m))
 	}
-	if t.Spanning*spanningShare >= t.Requests {
+	switch {
+	case t.Ordered*orderedShare >= t.Requests:
+		found = append(found, t.orderFinding(m))
+	case t.sharded && t.Spanning*spanningShare >= t.Requests:
 		found = append(found, "many writes need a two-phase commit: give related keys the same {tag}, and send pipelines to the port of --resp-cluster, or set --resp-order key")
 	}
 	return found
+}
+
+func (t traffic) orderFinding(m placement.Map) string {
+	alternative := "move to a cluster with --groups 1, which keeps the order at no cost"
+	if t.sharded {
+		alternative = t.portAdvice(m)
+	}
+	return fmt.Sprintf("pipelines spend their time on the order of writes over several groups (%d of %d requests): "+
+		"if only the order of each key matters, as in a cache, set --resp-order key; or %s", t.Ordered, t.Requests, alternative)
 }
 
 func (t traffic) portAdvice(m placement.Map) string {

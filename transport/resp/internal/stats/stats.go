@@ -22,6 +22,8 @@ type Counters struct {
 	Errors         Errors
 	Refusals       Refusals // Reset leaves them
 	Removals       Removals // Reset leaves them
+	// OrderedCommands have taken a two-phase commit, or a commit of their own, to keep the order of their pipeline. Reset leaves them.
+	OrderedCommands atomic.Int64
 
 	hits, misses striped.Counter // see Count
 
