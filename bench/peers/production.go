@@ -67,6 +67,10 @@ func productionLoads() []measure {
 	)
 }
 
+func besideVolatileRedis() []measure {
+	return []measure{{"a full cache beside one replica and no AOF, 50 × 16", []string{opsPerS, leaderCPU, followerCPU}, readFullCache}}
+}
+
 func withKeyspaceEvents(m measure) measure {
 	return measure{m.name, m.units, func(ctx context.Context, c *cluster) ([]reading, error) {
 		if err := c.configure(ctx, "notify-keyspace-events", "KEA"); err != nil {

@@ -29,7 +29,16 @@ func startRedis(_ context.Context, l *lab) (*cluster, error) {
 // startReplicated starts a server with two replicas, which all sync every write, and
 // waits until the replicas follow. A write waits for no replica.
 func startReplicated(ctx context.Context, l *lab) (*cluster, error) {
-	addresses, err := freeAddresses(3)
+	return l.startWithReplicas(ctx, 2, "--appendonly", "yes", "--appendfsync", "always")
+}
+
+// startVolatile starts Redis as most caches run it: with one replica, and without a log.
+func startVolatile(ctx context.Context, l *lab) (*cluster, error) {
+	return l.startWithReplicas(ctx, 1, "--appendonly", "no")
+}
+
+func (l *lab) startWithReplicas(ctx context.Context, replicas int, flags ...string) (*cluster, error) {
+	addresses, err := freeAddresses(1 + replicas)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +49,7 @@ func startReplicated(ctx context.Context, l *lab) (*cluster, error) {
 	}
 	host, port, _ := strings.Cut(primary[0], ":")
 	for i, address := range addresses {
-		args := []string{"--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"}
+		args := append([]string{"--repl-diskless-sync-delay", "0"}, flags...)
 		if i > 0 {
 			args = append(args, "--replicaof", host, port)
 		}
@@ -48,7 +57,7 @@ func startReplicated(ctx context.Context, l *lab) (*cluster, error) {
 			return nil, err
 		}
 	}
-	return c, c.await(ctx, func(ctx context.Context) error { return c.redisFollowed(ctx, 2) })
+	return c, c.await(ctx, func(ctx context.Context) error { return c.redisFollowed(ctx, replicas) })
 }
 
 func (c *cluster) startServer(address string, args ...string) error {

@@ -28,6 +28,8 @@ const (
 	rowIdle       = "idle"
 	rowScale      = "scale"
 	rowLarge      = "large"
+	rowSharded    = "sharded"
+	rowLatency    = "latency"
 )
 
 func rowNames() []string { return distinct(scenarios(), func(s scenario) string { return s.row }) }
@@ -39,7 +41,7 @@ func startsOnce(row string) bool {
 
 // needsQuietDisk reports whether a single stall of the disk would change a row's figures.
 func needsQuietDisk(row string) bool {
-	return slices.Contains([]string{rowMixed, rowFailover, rowSilence, rowElastic}, row)
+	return slices.Contains([]string{rowMixed, rowLatency, rowFailover, rowSilence, rowElastic}, row)
 }
 
 func systemNames() []string { return []string{ringraft, standalone, redis, valkey, etcd, nats} }
@@ -118,6 +120,8 @@ func scenarios() []scenario {
 		{rowReads, redis, withReadData(startWithoutRewrites), readLoads()},
 		{rowProduction, standalone, inProduction(startArchiving), productionLoads()},
 		{rowProduction, redis, inProduction(startWithoutRewrites), productionLoads()},
+		{rowProduction, standalone, inProduction(startArchiving), besideVolatileRedis()},
+		{rowProduction, redis, inProduction(startVolatile), besideVolatileRedis()},
 		{rowMixed, ringraft, startDefault, []measure{mixed(redisProtocol), mixed(goClient)}},
 		{rowMixed, standalone, startDefault, []measure{mixed(redisProtocol), mixed(goClient)}},
 		{rowMixed, redis, startReplicated, []measure{mixed(redisProtocol)}},
@@ -162,7 +166,7 @@ func scenarios() []scenario {
 		{rowLarge, ringraft, startLarge, largeState()},
 		{rowLarge, standalone, startLarge, largeState()},
 		{rowLarge, redis, startReplicated, largeState()},
-	}, scaleScenarios()...)
+	}, slices.Concat(scaleScenarios(), shardedScenarios())...)
 }
 
 func writers() []measure { return []measure{loaded("256 writers", "--op", "set", "--clients", "256")} }

@@ -70,7 +70,7 @@ func startRedisCluster(masters int) starter {
 		if err != nil {
 			return nil, err
 		}
-		c := &cluster{lab: l, resp: addresses[:processes]}
+		c := &cluster{lab: l, resp: addresses[:processes], loader: ringraft, loadArgs: []string{"bench"}}
 		buses := addresses[processes:]
 		for i, address := range c.resp {
 			host, bus, _ := net.SplitHostPort(buses[i]) // a listener had it
