@@ -37,7 +37,17 @@ var readFaults = []fault{
 	{
 		name: "tellunapplied", what: "Followers show an entry that their leader has not applied.",
 		edits: []edit{tellUnapplied},
-		nets:  []net{{"TestSimNoFollowerShowsMoreThanItsLeader"}},
+		nets:  []net{{"TestNoFollowerShowsMoreThanItsLeader"}},
+	},
+	{
+		name: "tornbatch", what: "An MGET in a read batch shows its keys as of different times.",
+		edits: []edit{{`return s.First <= min(s.Last, index)`, `return true`}},
+		nets:  []net{{"TestEachCommandShowsAnInstantOfItsBatch"}, {"TestSimBatchedReadsKeepTheOrderOfWrites"}},
+	},
+	{
+		name: "overtakenread", what: "A read of a batch is answered although an earlier read of its key must run again.",
+		edits: []edit{{`if outcome == readbatch.Answered && !stopped {`, `if outcome == readbatch.Answered {`}},
+		nets:  []net{{"TestSimBatchedReadsKeepTheOrderOfWrites"}},
 	},
 	{
 		name: "nomarks", what: "Replicas do not note which keys the received entries change.",

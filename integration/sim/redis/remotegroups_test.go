@@ -260,7 +260,8 @@ func TestSimReadsOfManyKeysWriteNothingBesideABusyGroup(t *testing.T) {
 	})
 }
 
-// TestSimMGetOfABusyKeyShowsOneInstant. Its value is read late, after a write of the other key and then of itself.
+// TestSimMGetOfABusyKeyShowsOneInstant. Its value is read late, after a write of the other key and then of itself. Its level
+// keeps it out of read batches.
 func TestSimMGetOfABusyKeyShowsOneInstant(t *testing.T) {
 	inRemoteGroup(t, func(t *testing.T, c *scaleCluster) {
 		m := c.ClusterMap()
@@ -279,7 +280,7 @@ func TestSimMGetOfABusyKeyShowsOneInstant(t *testing.T) {
 			writer.run("SET " + quiet + " 1")
 			writer.run("SET {t}busy 1")
 		}))
-		c.connect(c.entry).want("1 1", "MGET {t}busy "+quiet)
+		c.connect(c.entry).want("1 1", "READMODE linearizable ; MGET {t}busy "+quiet)
 	})
 }
 

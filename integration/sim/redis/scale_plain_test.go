@@ -45,8 +45,8 @@ func plainScaleCases() []scaleCase {
 		{name: "LMOVE", commands: "LMOVE {t}wait {t}active RIGHT LEFT", rounds: 2, entries: 1, calls: 1},
 		{name: "SINTER", prepare: "SADD {t}d 1 ; SADD {t}e 1", commands: "SINTER {t}d {t}e", rounds: 1, calls: 1},
 
-		{name: "MGET", prepare: "MSET" + hundredKeys(" 1"), commands: "MGET {t}d" + hundredKeys(""), rounds: 2, callsPerGroup: 2},
-		{name: "EXISTS", commands: "EXISTS" + hundredKeys(""), rounds: 2, callsPerGroup: 2},
+		{name: "MGET", prepare: "MSET" + hundredKeys(" 1"), commands: "MGET {t}d" + hundredKeys(""), rounds: 1, callsPerGroup: 1},
+		{name: "EXISTS", commands: "EXISTS" + hundredKeys(""), rounds: 1, callsPerGroup: 1},
 	}
 }
 
