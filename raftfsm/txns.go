@@ -88,6 +88,7 @@ func (s *state) carryOut(p *op.Part) (items []op.Item) {
 		}
 	}
 	for i, e := range p.Effects {
+		s.warmAhead(p.Keys, i) // most parts have one effect for each key
 		it := op.Item{Key: e.Key}
 		if e.Record.Tree {
 			s.records.prolong(e.Key)
