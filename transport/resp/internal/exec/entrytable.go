@@ -6,7 +6,7 @@ const (
 	// blockEntries is how many entries share an allocation.
 	blockEntries = 32
 	// keptEntries is how many entries a table may have had, and still serve the next transaction.
-	keptEntries = 512
+	keptEntries = 2 * sharedKeys
 )
 
 // entryTable has the keys of a transaction. Its memory is used again, so nothing may point to an entry after the commit.
