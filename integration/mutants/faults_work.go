@@ -112,7 +112,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "racingreads", what: "Pipelined reads show a later write without an earlier one.",
-		edits: []edit{{`return p.front.Replicas.Applied(group) == 0`, `return group != 0`}},
+		edits: []edit{{`return p.front.lacksReplicaOf(u.Key())`, `return true`}},
 		nets:  []net{{"TestSimReadsOfManyKeysShowWritesInOrder"}},
 	},
 	{

@@ -16,9 +16,11 @@ import (
 var pools = map[string]string{
 	"bench.inboxes":                            "", // empty channels
 	"client.spare":                             "x.size = 0",
+	"internal/readbatch.batches":               "reuse.Empty(",
+	"internal/readbatch.responders":            "reuse.Empty(",
 	"internal/stream.pool":                     "reuse.Poison(",
 	"raftfsm.views":                            "v.close()",
-	"shard/internal/reads.lookups":             "l.Read(",
+	"shard/internal/reads.bursts":              "b.reset()",
 	"shard/internal/reads.values":              "reuse.Empty(",
 	"transport.calls":                          "*cl = call{",
 	"transport/caller.spare":                   "reuse.Empty(",

@@ -267,3 +267,25 @@ func TestACutQuestionIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// FuzzCalls gives any bytes to both decoders. A reply must consist of whole frames.
+func FuzzCalls(f *testing.F) {
+	w := newWorld(f, 1)
+	key := w.key(1)
+	f.Add(appendFrame(nil, appendLookup(newQuestion(1), beginsCommand|fresh|withStability, key, nil)))
+	f.Add(appendFrame(nil, appendLookup(newQuestion(1), beginsCommand|withOp, key, op.Stat{Key: key})))
+	f.Add(appendResult(nil, &op.Result{Found: true, Value: key}, op.Stability{First: 1, Last: 2}))
+	f.Fuzz(func(t *testing.T, message []byte) {
+		for answer := (decoder{rest: message}); answer.more(); {
+			answer.result(new(op.Result), new(op.Stability))
+		}
+		reply, _ := w.clients[1].Serve(t.Context(), message)
+		answers := decoder{rest: reply}
+		for answers.more() {
+			answers.frame()
+		}
+		if answers.failed {
+			t.Errorf("the reply %q ends within a frame", reply)
+		}
+	})
+}

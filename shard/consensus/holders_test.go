@@ -1,9 +1,12 @@
 package consensus
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
@@ -35,6 +38,40 @@ func TestNobodyShowsAnEntryThatAHolderLacks(t *testing.T) {
 		synctest.Wait()
 		if leader.Applied() != before+20 {
 			t.Errorf("applied after the lease: %d, want %d", leader.Applied(), before+20)
+		}
+	})
+}
+
+// slowMachine takes a time for each batch of entries.
+type slowMachine struct {
+	Machine
+	delay atomic.Int64
+}
+
+func (m *slowMachine) ApplyBatch(entries []*raft.Log) []any {
+	time.Sleep(time.Duration(m.delay.Load()))
+	return m.Machine.ApplyBatch(entries)
+}
+
+func TestNoFollowerShowsMoreThanItsLeader(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := newEnsemble(t, 3, staging{machine: func(string) Machine { return &slowMachine{Machine: SmallMachine(new(tally))} }, snapshotAfter: 1 << 20})
+		defer g.close()
+		leader, followers := g.leader()
+		time.Sleep(time.Second)
+		want := leader.Applied() + 20
+		leader.machine.(*slowMachine).delay.Store(int64(10 * time.Millisecond))
+		for range 20 {
+			leader.Propose([]byte("x"), func(Result) {})
+			time.Sleep(3 * time.Millisecond)
+			if shown := followers[0].Applied(); shown > leader.Applied() {
+				t.Errorf("a follower has applied %d, and its leader %d", shown, leader.Applied())
+			}
+		}
+		time.Sleep(200 * time.Millisecond)
+		if got := followers[0].Applied(); got != want {
+			t.Errorf("in the end, a follower has applied %d, want %d", got, want)
 		}
 	})
 }

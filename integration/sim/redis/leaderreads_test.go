@@ -16,7 +16,7 @@ func TestSimALeadersReadsPassAWriteInFlight(t *testing.T) {
 		}
 		time.Sleep(machineTrip / 4)
 		m.wantRounds(reader, "GET {k}a", "old", 0)
-		m.wantRounds(reader, "MGET {k}a {k}b", "old old", 0)
+		m.wantRounds(reader, "MGET {k}a {k}b", "old\r\n$3\r\nold", 0)
 		m.wantRounds(reader, "STRLEN {k}b", "3", 0)
 
 		if reply, err := writer.Read(); reply != "+OK\r\n" {

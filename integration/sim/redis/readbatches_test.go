@@ -1,14 +1,18 @@
 package redis
 
 import (
+	"bufio"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/internal/testkit/redisconn"
 	"github.com/ringraft/ringraft/internal/testkit/simcluster"
 )
 
@@ -48,12 +52,27 @@ func (c *scaleCluster) remoteLeaders() int {
 	return len(leaders)
 }
 
+// dialLikeASocket returns a connection that tells the entry node of its unread bytes. A plain pipe would end a batch after each read.
+func (c *scaleCluster) dialLikeASocket() *redisconn.Conn {
+	front, _ := c.fronts.byNode.Load(c.entry)
+	pipes := startup.NewPipes()
+	go func() {
+		far, _ := pipes.Accept() // the pipes stay open
+		front.(*simcluster.Front).Conns <- far
+	}()
+	near, err := pipes.DialContext(c.T.Context(), "", "")
+	if err != nil {
+		c.T.Fatal(err)
+	}
+	return &redisconn.Conn{Socket: near, In: bufio.NewReader(near)}
+}
+
 // measureClients lets clients of the entry node send a pipeline at the same time. Each @ becomes the client's number.
 func (c *scaleCluster) measureClients(clients int, pipeline string) farCost {
 	return c.measure(func() {
 		var running sync.WaitGroup
 		for i := range clients {
-			conn := c.fronts.dial(c.entry)
+			conn := c.dialLikeASocket()
 			running.Go(func() {
 				defer conn.Socket.Close()
 				c.send(conn, strings.ReplaceAll(pipeline, "@", strconv.Itoa(i)))
@@ -126,8 +145,8 @@ func TestSimBatchedReadsReplyAsSingleOnes(t *testing.T) {
 			pipeline = strings.ReplaceAll(pipeline+" ; "+repeated(8, "GET {t}medium")+" ; GET {t}large ; MGET 0 {t}large", "{t}", c.tag)
 			want := c.exchange(single.Conn, pipeline)
 			for i, got := range c.exchange(batched.Conn, pipeline) {
-				if got.Text != want[i].Text {
-					t.Errorf("%s, %s: got %.80q, want %.80q", mode, strings.Split(pipeline, " ; ")[i], got.Text, want[i].Text)
+				if !reflect.DeepEqual(got, want[i]) {
+					t.Errorf("%s, %s: got %.80q, want %.80q", mode, strings.Split(pipeline, " ; ")[i], fmt.Sprint(got), fmt.Sprint(want[i]))
 				}
 			}
 		}
@@ -159,9 +178,9 @@ func TestSimBatchedReadsKeepTheOrderOfWrites(t *testing.T) {
 			var newest [8]int
 			stops = append(stops, repeatUntilStopped(func() { c.readCounters(reader, &newest) }))
 		}
-		time.Sleep(2 * time.Second)
+		time.Sleep(time.Second)
 		c.Halt(c.Leader(c.group.ID))
-		time.Sleep(2 * time.Second)
+		time.Sleep(time.Second)
 		for _, stop := range stops {
 			stop()
 		}
@@ -177,10 +196,14 @@ func (c *scaleCluster) readCounters(reader taggedClient, newest *[8]int) {
 	}
 	for i, reply := range c.send(reader.Conn, strings.Join(pipeline, " ; ")) {
 		key := firsts[i]
-		var length, first, second int
-		_, err := fmt.Sscanf(reply.Text, "*2\n$%d\n%d\n$%d\n%d", &length, &first, &length, &second)
+		var first, second int
+		var values string
+		for _, value := range reply.Items {
+			values += " " + value.Content()
+		}
+		_, err := fmt.Sscan(values, &first, &second)
 		if err != nil || first < second || first > second+1 || first < newest[key] || second < newest[key+1] {
-			c.T.Errorf("%s: got %q after %v", pipeline[i], reply.Text, *newest)
+			c.T.Errorf("%s: got %q after %v", pipeline[i], values, *newest)
 		}
 		newest[key] = first
 		newest[key+1] = second
