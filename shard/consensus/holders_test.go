@@ -42,13 +42,13 @@ func TestNobodyShowsAnEntryThatAHolderLacks(t *testing.T) {
 	})
 }
 
-// slowMachine takes a time for each batch of entries.
-type slowMachine struct {
+// slowApplier takes a time for each batch of entries.
+type slowApplier struct {
 	Machine
 	delay atomic.Int64
 }
 
-func (m *slowMachine) ApplyBatch(entries []*raft.Log) []any {
+func (m *slowApplier) ApplyBatch(entries []*raft.Log) []any {
 	time.Sleep(time.Duration(m.delay.Load()))
 	return m.Machine.ApplyBatch(entries)
 }
@@ -56,12 +56,12 @@ func (m *slowMachine) ApplyBatch(entries []*raft.Log) []any {
 func TestNoFollowerShowsMoreThanItsLeader(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g := newEnsemble(t, 3, staging{machine: func(string) Machine { return &slowMachine{Machine: SmallMachine(new(tally))} }, snapshotAfter: 1 << 20})
+		g := newEnsemble(t, 3, staging{machine: func(string) Machine { return &slowApplier{Machine: SmallMachine(new(tally))} }, snapshotAfter: 1 << 20})
 		defer g.close()
 		leader, followers := g.leader()
 		time.Sleep(time.Second)
 		want := leader.Applied() + 20
-		leader.machine.(*slowMachine).delay.Store(int64(10 * time.Millisecond))
+		leader.machine.(*slowApplier).delay.Store(int64(10 * time.Millisecond))
 		for range 20 {
 			leader.Propose([]byte("x"), func(Result) {})
 			time.Sleep(3 * time.Millisecond)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/readbatch"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -104,6 +105,9 @@ func (n tardyNode) Answer(req op.Request, reply op.Replier) {
 	res := n.Do(req)
 	n.answers <- func() { reply.Reply(res) }
 }
+
+// ReadBatches returns nil, since a batch would pass Answer.
+func (tardyNode) ReadBatches() *readbatch.Client { return nil }
 
 // TestAChangeThatOvertakesTheAnswerIsToldBehindIt: otherwise the client would keep the old value for ever.
 func TestAChangeThatOvertakesTheAnswerIsToldBehindIt(t *testing.T) {

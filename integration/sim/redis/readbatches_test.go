@@ -153,6 +153,63 @@ func TestSimBatchedReadsReplyAsSingleOnes(t *testing.T) {
 	})
 }
 
+// TestSimATrackedBatchLeavesNoOldValue lets a write arrive at each moment of a batch's round trip.
+func TestSimATrackedBatchLeavesNoOldValue(t *testing.T) {
+	inRemoteGroup(t, func(t *testing.T, c *scaleCluster) {
+		key := c.tag + "page"
+		writer := c.connect(c.Leader(c.group.ID))
+		reader := c.connect(c.entry)
+		reader.Must(t, "HELLO", "3")
+		reader.Must(t, "CLIENT", "TRACKING", "ON")
+		var oldReplies, batches int
+		for moment := range 30 {
+			writer.run("SET {t}page old")
+			time.Sleep(5 * farRoundTrip)
+			var writing sync.WaitGroup
+			writing.Go(func() { writer.run("SET {t}page new") })
+			time.Sleep(time.Duration(moment) * farRoundTrip / 10)
+			c.takeCalls()
+			cached, wasOld := c.readIntoCache(reader, key)
+			writing.Wait()
+			if strings.Contains(cached, "old") {
+				t.Errorf("at moment %d, the client keeps %q", moment, cached)
+			}
+			if wasOld {
+				oldReplies++
+			}
+			batches += farCost{calls: c.takeCalls()}.count(callReadBatch)
+		}
+		if oldReplies == 0 || batches < 30 {
+			t.Errorf("%d replies were old, and %d batches were sent: the test has missed its subject", oldReplies, batches)
+		}
+	})
+}
+
+// readIntoCache sends an MGET, and returns its reply unless an invalidation follows soon.
+func (c *scaleCluster) readIntoCache(reader taggedClient, key string) (cached string, wasOld bool) {
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	sending.Go(func() {
+		_ = reader.Send("MGET", key, c.tag+"none") // the read below reports a closed connection
+		time.Sleep(10 * farRoundTrip)
+		_ = reader.Send("PING")
+	})
+	for {
+		reply, err := reader.Read()
+		switch {
+		case err != nil:
+			c.T.Fatal(err)
+		case reply == "+PONG\r\n":
+			return cached, wasOld
+		case reply[0] == '>':
+			cached = ""
+		default:
+			cached = reply
+			wasOld = strings.Contains(reply, "old")
+		}
+	}
+}
+
 // TestSimBatchedReadsKeepTheOrderOfWrites. A writer counts up eight keys in turn, by single writes and in transactions, through a failover.
 func TestSimBatchedReadsKeepTheOrderOfWrites(t *testing.T) {
 	t.Parallel()
