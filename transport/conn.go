@@ -74,6 +74,9 @@ type Conn struct {
 	err    error // why the connection ended
 	// pending is the result of Pending, which is called often. unlock updates it.
 	pending atomic.Int64
+	// joinable is the result of Joinable, likewise. It is false while the writer has a full burst.
+	joinable  atomic.Bool
+	fullBurst bool
 
 	patrol   *time.Timer // calls patrolNow when a call is overdue, see patrol.go
 	patrolAt time.Time   // when patrol fires; zero: not set
@@ -161,6 +164,7 @@ func (c *Conn) DoUntil(ctx context.Context, until time.Time, req *op.Request) (o
 // unlock updates pending, and unlocks mu.
 func (c *Conn) unlock() {
 	c.pending.Store(int64(len(c.queue) + len(c.sent)))
+	c.joinable.Store(len(c.queue) > 0 && len(c.queue) < maxJoined && !c.fullBurst)
 	c.mu.Unlock()
 }
 
@@ -207,6 +211,7 @@ func (c *Conn) take(b []byte) (burst []byte, more bool) {
 		n++
 	}
 	c.queue = slices.Delete(c.queue, 0, n)
+	c.fullBurst = len(b) >= burstBytes || len(c.queue) > 0
 	return b, c.err == nil
 }
 
@@ -338,6 +343,12 @@ func (c *Conn) Err() error {
 // Pending returns how many requests are queued, or sent without an answer. A request whose caller
 // has given up counts until its answer arrives.
 func (c *Conn) Pending() int { return int(c.pending.Load()) }
+
+// maxJoined is how many requests make the cost of a write small.
+const maxJoined = 32
+
+// Joinable reports whether the connection is about to write a few requests, so that a further one would need no write of its own.
+func (c *Conn) Joinable() bool { return c.joinable.Load() }
 
 // Awaited returns how many of the pending requests still have a waiting caller.
 func (c *Conn) Awaited() int {

@@ -1,6 +1,7 @@
 package caller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -51,10 +52,12 @@ func newPool(all *connections, id, address string) *pool {
 
 func (p *pool) name() string { return p.id }
 
-// ask sends a request on the connection with the fewest waiting calls.
+// ask sends a request with the next write of a connection, or else on the one with the fewest waiting calls.
 func (p *pool) ask(ctx context.Context, until time.Time, a *call) (op.Result, error) {
 	conn, enough := p.leastPending()
-	if !enough {
+	if enough {
+		conn = cmp.Or(p.joinable(), conn)
+	} else {
 		var err error
 		waiting, cancel := context.WithDeadline(ctx, until) // its timer is only needed here
 		conn, err = p.take(waiting)
@@ -64,6 +67,17 @@ func (p *pool) ask(ctx context.Context, until time.Time, a *call) (op.Result, er
 		}
 	}
 	return conn.DoUntil(ctx, until, &a.req)
+}
+
+// joinable returns a connection that is about to write, or nil. In a large cluster, a node gets few requests at a time, and system calls
+// are their largest cost on both sides.
+func (p *pool) joinable() Conn {
+	for _, c := range *p.live.Load() {
+		if writer, ok := c.(interface{ Joinable() bool }); ok && writer.Joinable() {
+			return c
+		}
+	}
+	return nil
 }
 
 // take returns the connection with the fewest waiting calls. If the node cannot be reached, it

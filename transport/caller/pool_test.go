@@ -254,3 +254,27 @@ func TestNewHasTimeLeftForTheLastEndpoint(t *testing.T) {
 
 // pools returns the connections of a caller by node.
 func pools(c *Caller) map[string]*pool { return c.network.(*connections).pools }
+
+// queueConn answers with its number of pending calls.
+type queueConn struct {
+	Conn
+	pending  int
+	joinable bool
+}
+
+func (c queueConn) Pending() int   { return c.pending }
+func (c queueConn) Joinable() bool { return c.joinable }
+
+func (c queueConn) DoUntil(context.Context, time.Time, *op.Request) (op.Result, error) {
+	return op.Result{Number: int64(c.pending)}, nil
+}
+
+func TestACallJoinsTheNextWrite(t *testing.T) {
+	for joinable, want := range map[bool]int64{true: 5, false: 0} {
+		var p pool
+		p.live.Store(&[]Conn{queueConn{}, queueConn{pending: 5, joinable: joinable}})
+		if res, _ := p.ask(t.Context(), time.Time{}, new(call)); res.Number != want {
+			t.Errorf("joinable %v: got the connection with %d calls, want %d", joinable, res.Number, want)
+		}
+	}
+}
