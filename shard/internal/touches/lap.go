@@ -8,9 +8,11 @@ import (
 )
 
 const (
-	// A leader logs a touch per touchInterval in the long run. It may be ahead by two for each record, or by leastBurst.
-	touchInterval = 400 * time.Microsecond
-	leastBurst    = 128 << 10
+	// A leader has a budget of two touches for each record, or of leastBudget. It earns that again in refillTime, but at most one touch
+	// per leastInterval.
+	leastBudget   = 128 << 10
+	refillTime    = 10 * time.Minute
+	leastInterval = 400 * time.Microsecond
 	// fewReadsDelay is how long a leader waits with reads that fill no entry, and are of less than one in manyShare records.
 	// Reads that wait together lose their order.
 	fewReadsDelay        = 500 * time.Millisecond
@@ -42,8 +44,9 @@ func (l *Lap) Running() bool { return l.running }
 // Next returns the keys that a leader should log now, or that a follower should send. They fit into one entry.
 func (l *Lap) Next(now time.Time, leads bool) [][]byte {
 	progress, filling := l.FSM.ReadProgress()
-	burst := max(2*time.Duration(progress.Positions), leastBurst) * touchInterval
-	if leads && (!filling || l.spent.Sub(now) > burst) {
+	budget := max(2*time.Duration(progress.Positions), leastBudget)
+	touchInterval := max(refillTime/budget, leastInterval)
+	if leads && (!filling || l.spent.Sub(now) > budget*touchInterval) {
 		return nil
 	}
 	if !l.running && l.isDue(progress, now, leads) {

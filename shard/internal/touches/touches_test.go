@@ -173,8 +173,8 @@ func TestReadsAloneStayWithinTheBudget(t *testing.T) {
 	for range steps {
 		l.Get(span(0, 2000))
 	}
-	if most := leastBurst + int(steps*step/touchInterval) + maxKeys; l.touches < leastBurst || l.touches > most {
-		t.Errorf("%d touches, want %d to %d", l.touches, leastBurst, most)
+	if most := leastBudget + int(leastBudget*steps*step/refillTime) + maxKeys; l.touches < leastBudget || l.touches > most {
+		t.Errorf("%d touches, want %d to %d", l.touches, leastBudget, most)
 	}
 }
 
