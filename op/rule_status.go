@@ -27,6 +27,7 @@ func RuleStatuses(rules []rule.Rule, cluster rule.Policy, nodes []NodeStatus) []
 				if n == 0 {
 					all[i].Keys += s.Keys
 					all[i].Bytes += s.Bytes
+					all[i].Saved += s.Saved
 				}
 				all[i].Hits += s.Hits
 				all[i].Misses += s.Misses

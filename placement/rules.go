@@ -124,5 +124,8 @@ func FormatRule(r rule.Rule) string {
 	if r.NoRedelivery {
 		parts = append(parts, "no redelivery")
 	}
+	if r.Compress {
+		parts = append(parts, "compress")
+	}
 	return strings.Join(parts, ", ")
 }

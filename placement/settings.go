@@ -48,6 +48,8 @@ type Settings struct {
 	MemoryCopies int `codec:"memory_copies,omitempty"`
 	// Databases is how many databases Redis clients can select. 0 is 16.
 	Databases int64 `codec:"databases,omitempty"`
+	// Compress stores all strings that are written from now on in compressed form. Without it, only rules do that for their keys.
+	Compress bool `codec:"compress,omitempty"`
 }
 
 // TellsOf reports whether Redis clients hear of one of the kinds of changes, each a letter of notify-keyspace-events.
@@ -75,6 +77,9 @@ const (
 	allKeyEvents    = 10
 )
 
+// CompressSetting is the name of the setting for [Settings.Compress].
+const CompressSetting = "compress"
+
 // Setting describes a setting for people.
 type Setting struct {
 	Name  string // as Set takes it
@@ -94,6 +99,25 @@ type setting struct {
 	isLetters          bool     // the value is a selection of keyEventLetters
 	since              uint64   // the feature level that it needs
 	field              func(*Settings) *int64
+	toggle             func(*Settings) *bool // replaces field; true is the value 1
+}
+
+func (d setting) get(s Settings) int64 {
+	if d.toggle == nil {
+		return *d.field(&s)
+	}
+	if *d.toggle(&s) {
+		return 1
+	}
+	return 0
+}
+
+func (d setting) set(s *Settings, n int64) {
+	if d.toggle == nil {
+		*d.field(s) = n
+		return
+	}
+	*d.toggle(s) = n == 1
 }
 
 // settings returns every setting, in the order in which they are listed.
@@ -159,6 +183,11 @@ func settings() []setting {
 			isCount: true, least: database.LowCount, most: database.Count, usual: database.LowCount, since: op.Tenants,
 			field: func(s *Settings) *int64 { return &s.Databases },
 		},
+		{
+			name: CompressSetting, meaning: "whether all new strings are stored compressed, and not only those under a rule with --compress",
+			words: []string{"off", "on"}, most: 1, since: op.Compression,
+			toggle: func(s *Settings) *bool { return &s.Compress },
+		},
 	}
 }
 
@@ -169,11 +198,11 @@ func (s Settings) List() []Setting {
 	for _, d := range settings() {
 		list = append(list, Setting{
 			Name:    d.name,
-			Value:   d.format(cmp.Or(*d.field(&s), d.usual)),
+			Value:   d.format(cmp.Or(d.get(s), d.usual)),
 			Help:    d.meaning + ", " + d.bounds() + ", default " + cmp.Or(d.format(d.usual), "empty"),
 			Choices: d.words,
 		})
-		if d.field(&s) == &s.MaxBytes && s.Automatic {
+		if d.name == "max-bytes" && s.Automatic {
 			list[len(list)-1].Value = automatic
 		}
 	}
@@ -206,7 +235,7 @@ func (s Settings) Set(name, value string) (Settings, error) {
 		if d.since > 0 && n == d.usual {
 			n = 0
 		}
-		*d.field(&s) = n
+		d.set(&s, n)
 		s.Automatic = s.Automatic && name != "max-bytes" || name == "maxmemory" && n > 0
 		return s, nil
 	}
@@ -216,8 +245,8 @@ func (s Settings) Set(name, value string) (Settings, error) {
 // withDefaults returns s with the default in every zero field that needs one.
 func (s Settings) withDefaults() Settings {
 	for _, d := range settings() {
-		if n := d.field(&s); *n == 0 && d.since == 0 {
-			*n = d.usual
+		if d.get(s) == 0 && d.since == 0 {
+			d.set(&s, d.usual)
 		}
 	}
 	return s
@@ -225,7 +254,7 @@ func (s Settings) withDefaults() Settings {
 
 func (s Settings) check() error {
 	for _, d := range settings() {
-		if n := *d.field(&s); n != 0 || d.since == 0 {
+		if n := d.get(s); n != 0 || d.since == 0 {
 			if err := d.check(n); err != nil {
 				return err
 			}

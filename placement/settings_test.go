@@ -25,6 +25,8 @@ func TestSet(t *testing.T) {
 		{"replace-after", "10m", old},
 		{"notify-keyspace-events", "Ex", placement.Settings{MaxBytes: 2 << 20, MaxValueBytes: 77, KeyEvents: 1<<6 | 1<<12}},
 		{"notify-keyspace-events", "", old},
+		{"compress", "on", placement.Settings{MaxBytes: 2 << 20, MaxValueBytes: 77, Compress: true}},
+		{"compress", "off", old},
 	}
 	for _, tt := range tests {
 		if got, err := old.Set(tt.name, tt.value); err != nil || got != tt.want {
@@ -59,7 +61,7 @@ func TestSetRefuses(t *testing.T) {
 
 func TestListTellsAllThatSetNeeds(t *testing.T) {
 	t.Parallel()
-	s := placement.Settings{MaxBytes: 3 << 29, MaxValueBytes: 1000, NoLeases: 1, KeyEvents: 1<<12 - 1}
+	s := placement.Settings{MaxBytes: 3 << 29, MaxValueBytes: 1000, NoLeases: 1, KeyEvents: 1<<12 - 1, Compress: true}
 	var names []string
 	var again placement.Settings
 	for _, l := range s.List() {
@@ -72,7 +74,7 @@ func TestListTellsAllThatSetNeeds(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if want := []string{"max-bytes", "max-value-bytes", "read-leases", "replace-after", "move-rate", "notify-keyspace-events", "balance", "durability", "eviction", "maxmemory-policy", "maxmemory", "databases"}; !slices.Equal(names, want) {
+	if want := []string{"max-bytes", "max-value-bytes", "read-leases", "replace-after", "move-rate", "notify-keyspace-events", "balance", "durability", "eviction", "maxmemory-policy", "maxmemory", "databases", "compress"}; !slices.Equal(names, want) {
 		t.Errorf("names %v, want %v", names, want)
 	}
 	if again != s {

@@ -33,6 +33,8 @@ type Rule struct {
 	NoFlush bool `codec:"no_flush,omitempty"`
 	// NoRedelivery elements never return after a Redis client has popped them, even if the reply is lost.
 	NoRedelivery bool `codec:"no_redelivery,omitempty"`
+	// Compress stores the strings that are written from now on in compressed form. The cluster's setting compress does so for all keys.
+	Compress bool `codec:"compress,omitempty"`
 }
 
 // Policy returns the policy of a valid rule in a cluster with the given one.
@@ -92,10 +94,20 @@ func ComparePrefix(r Rule, prefix string) int { return strings.Compare(r.Prefix,
 type Usage struct {
 	Keys  int64 `codec:"keys,omitempty" json:"keys"`
 	Bytes int64 `codec:"bytes,omitempty" json:"bytes"` // logical, with all elements of collections
+	// Saved is how many more Bytes the keys would have without compression.
+	Saved int64 `codec:"saved,omitempty" json:"saved"`
 	// Each replica counts the rest from its start, or from the creation of the rule.
 	Hits    uint64 `codec:"hits,omitempty" json:"hits"`
 	Misses  uint64 `codec:"misses,omitempty" json:"misses"`
 	Evicted uint64 `codec:"evicted,omitempty" json:"evicted"`
+}
+
+// Ratio returns the plain bytes of the keys divided by their stored bytes. It is 1 without keys.
+func (u Usage) Ratio() float64 {
+	if u.Bytes <= 0 {
+		return 1
+	}
+	return float64(u.Bytes+u.Saved) / float64(u.Bytes)
 }
 
 // Status is a rule with its usage.

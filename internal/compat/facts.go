@@ -79,6 +79,7 @@ type Facts struct {
 	NoTouch           bool `since:"60"` // a request can say that its read is no use
 	Loans             bool `since:"60"` // all groups lend each other memory and quotas
 	Ceiling           bool `since:"60"` // a full cache can evict for more replicas
+	Compression       bool `since:"60"` // compressed strings, their dictionaries, and the setting and rule option compress
 }
 
 // At returns the facts of a level. All callers share the result, and must not change it.

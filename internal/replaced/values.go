@@ -127,6 +127,7 @@ func flagSettings(m placement.Map) []setting {
 		{placement.ArchiveKeepSetting, m.Archive.KeepMillis},
 		{placement.ArchiveMaxBytesSetting, m.Archive.MaxBytes},
 		{placement.ArchiveRecipientSetting, m.Archive.Recipients},
+		{placement.CompressSetting, m.Settings.Compress},
 	}
 }
 

@@ -94,6 +94,7 @@ func Operations() []op.Op {
 		op.ShowOutbox{Outbox: []byte("orders"), First: 7, Last: 4095},
 		op.TakeEvents{Outbox: []byte("orders"), Group: key, Parts: []op.EventReader{{OnSlot: 7, Token: 9, Next: 1 << 40, Lease: 30_000, Failures: 2, Done: true}}},
 		op.SetRule{Rule: rule.Rule{Prefix: "codes:", NoRedelivery: true}},
+		op.SetRule{Rule: rule.Rule{Prefix: "pages:", Compress: true}},
 		op.SetRule{Rule: cache}, op.BeginFlush{Command: "FLUSHDB 3", User: "shop", Client: "192.0.2.1"},
 		op.RestorePoint{Reason: op.PointUndo, Note: "database 3"},
 		op.RestorePrivate{Private: op.EncodeDetail(struct{}{})},
