@@ -13,7 +13,7 @@ import (
 
 // Some flags of a node concern the whole cluster, where an operator may have changed the value since. So:
 //
-//   - A new cluster has RequirePass, Databases, MaxMemory and MaxMemoryPolicy in its first map.
+//   - A new cluster has RequirePass, Databases, Compress, MaxMemory and MaxMemoryPolicy in its first map.
 //   - A node applies a flag that differs from its last start, unless the cluster has already replaced that value.
 //   - Any other flag only fills a setting that nobody has chosen.
 //
@@ -22,22 +22,27 @@ import (
 // defaultUser is the user of Redis clients that send only a password.
 const defaultUser = replaced.DefaultUser
 
-// clusterFlags are those four flags, as a node saves them. Zero means that a flag was not given.
+// clusterFlags are those five flags, as a node saves them. Zero means that a flag was not given.
 type clusterFlags struct {
 	Password  *access.Secret `json:"requirepass,omitempty"`
 	MaxMemory int64          `json:"maxmemory,omitempty"`
 	Policy    string         `json:"maxmemory_policy,omitempty"`
 	Databases int            `json:"databases,omitempty"`
+	Compress  bool           `json:"compress,omitempty"`
 	// Since is the number of the cluster's last change when they were applied. The next edit is newer than that change.
 	Since uint64 `json:"since,omitempty"`
 }
 
 func (c *Config) clusterFlags(since uint64) clusterFlags {
-	flags := clusterFlags{MaxMemory: c.MaxMemory, Policy: c.MaxMemoryPolicy, Databases: c.Databases, Since: since}
+	flags := clusterFlags{MaxMemory: c.MaxMemory, Policy: c.MaxMemoryPolicy, Databases: c.Databases, Compress: c.Compress, Since: since}
 	if c.RequirePass != "" {
 		flags.Password = new(access.KeepSecret(c.RequirePass))
 	}
 	return flags
+}
+
+func (c *Config) hasClusterFlags() bool {
+	return c.RequirePass != "" || c.MaxMemory != 0 || c.MaxMemoryPolicy != "" || c.Databases != 0 || c.Compress
 }
 
 // firstUsers returns the users that RequirePass gives a cluster without any.
@@ -103,7 +108,7 @@ func (n *Node) passwordFlag(last clusterFlags) clusterFlag {
 	}}
 }
 
-// redisFlags returns the four flags. The first map has those of one founder, so the other founders fill what that one lacks.
+// redisFlags returns the five flags. The first map has those of one founder, so the other founders fill what that one lacks.
 func (n *Node) redisFlags(last clusterFlags, isNew bool) []clusterFlag {
 	c := &n.cfg
 	isFounder := func(m placement.Map) bool {
@@ -126,7 +131,19 @@ func (n *Node) redisFlags(last clusterFlags, isNew bool) []clusterFlag {
 		settingFlag(databases, c.Databases != 0, c.Databases != last.Databases, last.Since, func(m placement.Map) bool {
 			return isFounder(m) && m.Settings.Databases == 0
 		}),
+		n.compressFlag(last),
 	}
+}
+
+// compressFlag also turns the setting off, when the flag is removed. It fills the setting of any cluster, since the feature level may have
+// been too low at the node's last start.
+func (n *Node) compressFlag(last clusterFlags) clusterFlag {
+	change := op.SetConfig{Name: placement.CompressSetting, Value: "off"}
+	if n.cfg.Compress {
+		change.Value = "on"
+	}
+	edited := n.cfg.Compress != last.Compress
+	return settingFlag(change, n.cfg.Compress || edited, edited, last.Since, func(placement.Map) bool { return true })
 }
 
 // applyFlags gives the cluster the flags that are due, once the node is ready. It tries until the node ends, or the cluster refuses one.
@@ -140,7 +157,7 @@ func (n *Node) applyFlags(isNew bool) error {
 		last = new(n.cfg.clusterFlags(0))
 		n.rememberFlags(*last)
 	}
-	if n.cfg.RequirePass != "" || n.cfg.MaxMemory != 0 || n.cfg.MaxMemoryPolicy != "" || n.cfg.Databases != 0 {
+	if n.cfg.hasClusterFlags() || last.Compress {
 		if err := n.Ready(n.ctx); err != nil {
 			return err
 		}
@@ -181,6 +198,6 @@ func (n *Node) applyEach(since uint64, flags ...clusterFlag) (uint64, error) {
 // rememberFlags does not fail the node, which must be able to start on a full disk.
 func (n *Node) rememberFlags(flags clusterFlags) {
 	if err := n.settings.saveFlags(flags); err != nil {
-		n.log.Warn("the next start cannot tell whether --requirepass, --databases, --maxmemory or --maxmemory-policy has changed", "err", err)
+		n.log.Warn("the next start cannot tell whether --requirepass, --databases, --compress, --maxmemory or --maxmemory-policy has changed", "err", err)
 	}
 }

@@ -37,6 +37,8 @@ type LocalConfig struct {
 	Slots string
 	// MemoryCopies is as in [Config].
 	MemoryCopies int
+	// Compress is as in [Config].
+	Compress bool
 	// Witness makes the last node a witness, see [Config]. It needs at least three Nodes.
 	Witness bool
 	// Clock is the clock of all nodes. It decides when records expire. Nil means the system's
@@ -95,7 +97,7 @@ func (c *Local) formLocked() error {
 		}
 		c.nodes = append(c.nodes, &localNode{store: store, cfg: Config{
 			ID: store.Identity().Node, Groups: c.cfg.Groups, Slots: c.cfg.Slots, Heartbeat: localHeartbeat, Redis: anyPort, HTTP: anyPort, Clock: c.cfg.Clock, Logger: c.cfg.Logger,
-			MemoryCopies: c.cfg.MemoryCopies, Witness: c.cfg.Witness && i == c.cfg.Nodes-1,
+			MemoryCopies: c.cfg.MemoryCopies, Compress: c.cfg.Compress, Witness: c.cfg.Witness && i == c.cfg.Nodes-1,
 		}})
 		members[store.Identity().Node] = store.Identity().Incarnation
 	}

@@ -122,6 +122,21 @@ func TestAnOldFlagUndoesNoChange(t *testing.T) {
 	}
 }
 
+func TestTheFlagCompressAppliesWhenItChanges(t *testing.T) {
+	t.Parallel()
+	compress := flagCase{"compress", []string{"off", "on"}, func(c *Config, v string) { c.Compress = v == "on" }}
+	for name, history := range map[string]string{
+		"added and removed":      "flag 1, want 1, flag 0, want 0",
+		"never given":            "set 1, want 1",
+		"turned off by an admin": "flag 1, want 1, set 0, want 0, want 0",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			compress.replay(t, NewLocal(t, LocalConfig{Groups: 1}), history)
+		})
+	}
+}
+
 func TestAnOldFlagUndoesNoChangeThatItsNodeHasMissed(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()

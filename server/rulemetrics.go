@@ -16,13 +16,14 @@ import (
 var (
 	ruleKeys    = gauge("rule_keys", "Keys under a rule, in the groups that the node leads.", "rule")
 	ruleBytes   = gauge("rule_bytes", "Logical bytes of these keys.", "rule")
+	ruleSaved   = gauge("rule_saved_bytes", "How many more bytes these keys would have without compression.", "rule")
 	ruleQuota   = gauge("rule_quota_bytes", "The share of the rule's quota that these groups have. 0 is no quota.", "rule")
 	ruleFullest = gauge("rule_quota_used_ratio", "How much of its share the fullest of these groups uses. Only rules with a quota have it.", "rule", "policy")
 	ruleHits    = counter("rule_hits", "Reads at this node that found their key.", "rule")
 	ruleMisses  = counter("rule_misses", "Reads at this node that did not find their key.", "rule")
 	ruleEvicted = counter("rule_evicted", "Keys that were evicted while the node led their group.", "rule")
 
-	ruleMetrics = []metric{ruleKeys, ruleBytes, ruleQuota, ruleFullest, ruleHits, ruleMisses, ruleEvicted}
+	ruleMetrics = []metric{ruleKeys, ruleBytes, ruleSaved, ruleQuota, ruleFullest, ruleHits, ruleMisses, ruleEvicted}
 )
 
 // ruleTotal is the usage of a rule at a node.
@@ -77,6 +78,7 @@ func (t *ruleTotal) add(s rule.Status, before rule.Usage, leads bool) {
 	}
 	t.Evicted += growth(before.Evicted, s.Evicted)
 	t.Keys, t.Bytes, t.quota = t.Keys+s.Keys, t.Bytes+s.Bytes, t.quota+s.MaxBytes
+	t.Saved += s.Saved
 	if s.MaxBytes > 0 {
 		t.fullest, t.policy = max(t.fullest, float64(s.Bytes)/float64(s.MaxBytes)), s.Evict
 	}
@@ -104,6 +106,7 @@ func (s scrape) rules(totals map[string]ruleTotal) {
 	for label, t := range totals {
 		s.tell(ruleKeys, float64(t.Keys), label)
 		s.tell(ruleBytes, float64(t.Bytes), label)
+		s.tell(ruleSaved, float64(t.Saved), label)
 		s.tell(ruleQuota, float64(t.quota), label)
 		s.tell(ruleHits, float64(t.Hits), label)
 		s.tell(ruleMisses, float64(t.Misses), label)

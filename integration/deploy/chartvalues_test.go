@@ -111,6 +111,7 @@ func checkChartValues(t *testing.T) {
 		},
 		"a witness that joins": {"witness: {enabled: true, resources: null}", []string{memory + `"256MiB"`, "seq 0 2) witness-0", "saves memory only"}, []string{"ringraft-witness-0="}},
 		"more patience":        {"downAfter: 3s", []string{`RINGRAFT_DOWN_AFTER, value: "3s"`}, []string{"WARNING"}},
+		"compression":          {"compress: true", []string{`RINGRAFT_COMPRESS, value: "true"`}, []string{"WARNING"}},
 		"two copies in memory": {"memoryCopies: 2", []string{`RINGRAFT_MEMORY_COPIES, value: "2"`}, []string{"witness", "WARNING"}},
 		"Redis's slots":        {"{slots: redis, redisCluster: null}", []string{`RINGRAFT_SLOTS, value: "redis"`}, []string{"7000", "WARNING"}},
 		"the values of 1.0.0, reused": {

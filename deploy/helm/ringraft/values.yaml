@@ -19,6 +19,8 @@ replicas: 3
 groups: null # 1 with Sentinel if all nodes hold all data, otherwise 4. With maxBytes always 4
 # How many replicas of each group hold its keys in memory, a majority at least. It counts only when the cluster forms.
 memoryCopies: null # all
+# Store all strings compressed. A change applies to the cluster when the first pod restarts.
+compress: false
 # How long a master may be silent before it is replaced, such as 3s. Raise it if pods stall. A crashed one is replaced at once.
 downAfter: null # 500ms, and up to 2.5s after repeated stalls
 # The hash of a new cluster: redis or xxhash. Choose redis, and do not change it later.

@@ -61,6 +61,10 @@ func (p *Plan) AddSettings() error {
 			p.note("the cluster keeps its %s %q; the backup has %s", s.Name, own, s.Value)
 			continue
 		}
+		if s.Name == placement.CompressSetting && !compat.At(p.next.FeatureLevel).Compression {
+			p.note("%s %s is not restored: it needs feature level %d", s.Name, s.Value, op.Compression)
+			continue
+		}
 		next, err := p.next.WithSetting(s.Name, s.Value)
 		if err != nil {
 			return err
@@ -147,6 +151,10 @@ func (p *Plan) AddRules() (err error) {
 				p.note("the cluster keeps its rule for %s; the backup has: %s", database.Quote(r.Prefix), placement.FormatRule(r))
 			}
 			continue
+		}
+		if r.Compress && !compat.At(p.next.FeatureLevel).Compression {
+			r.Compress = false
+			p.note("the rule for %s is restored without compression: that needs feature level %d", database.Quote(r.Prefix), op.Compression)
 		}
 		if r.MaxBytes > p.next.Capacity() {
 			r.MaxBytes = p.next.Capacity()

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // mapWith returns a cluster with settings such as "maxmemory=1MiB". Its node has room for 1 GiB.
@@ -47,6 +49,7 @@ func TestSettingsMustSuitTheRecordsAndTheNodes(t *testing.T) {
 		{saved: "maxmemory-policy=volatile-allstrings-lru", restored: true},
 		{saved: "maxmemory-policy=allkeys-lfu", own: "maxmemory-policy=volatile-allstrings-lru", note: "keeps its maxmemory-policy"},
 		{saved: "memory-copies=2", note: "depends on the nodes"},
+		{saved: "compress=on", restored: true},
 		{saved: "durability=memory", restored: true, note: "durability"},
 		{saved: "durability=memory", own: "durability=os", note: "keeps its durability"},
 		{saved: "durability=memory", from: "target", note: "keeps its durability"},
@@ -61,6 +64,20 @@ func TestSettingsMustSuitTheRecordsAndTheNodes(t *testing.T) {
 		if err != nil || (len(plan.Settings) == 1) != test.restored || !strings.Contains(notes, test.note) || test.note == "" && notes != "" {
 			t.Errorf("%+v: restores %v, says %q (%v)", test, plan.Settings, notes, err)
 		}
+	}
+}
+
+func TestAnOlderClusterGetsRulesWithoutCompression(t *testing.T) {
+	source := mapWith(t, "source", "compress=on")
+	source.Rules = []rule.Rule{{Prefix: "cache:", NoFlush: true, Compress: true}}
+	target := mapWith(t, "target", "")
+	target.FeatureLevel = op.Compression - 1
+	plan := NewPlan(Summary{Configuration: source.Configuration(), HasConfiguration: true}, target)
+	if err := errors.Join(plan.AddSettings(), plan.AddRules()); err != nil {
+		t.Fatal(err)
+	}
+	if len(plan.Settings) != 0 || !slices.Equal(plan.Rules, []rule.Rule{{Prefix: "cache:", NoFlush: true}}) || len(plan.Notes) != 2 {
+		t.Errorf("settings %v, rules %v, notes %q", plan.Settings, plan.Rules, plan.Notes)
 	}
 }
 

@@ -40,27 +40,32 @@ Examples:
 				Name: "set", Usage: "add or change a rule", ArgsUsage: "[PREFIX]",
 				Description: `The rule also applies to existing keys. Options that you leave out keep their values.
 A prefix at its quota evicts its own keys. If it cannot, its writes fail with OOM.
+Only --compress leaves existing values as they are, until they are written again. It needs feature level 60.
 
 Examples:
   ringraft rule set cache: --evict lru --max-bytes 64MiB
   ringraft rule set --db 2 --evict never --no-flush
   ringraft rule set --db 200 --evict lru --max-bytes 64MiB
   ringraft rule set codes: --no-redelivery
+  ringraft rule set cache: --compress
+  ringraft rule set cache: --compress=false
   ringraft rule set bull: --no-flush=false`,
 				Flags: flags(
 					&cli.StringFlag{Name: "evict", Usage: "`POLICY`: lru, lfu, ttl, never, default, or a value of maxmemory-policy"},
 					&cli.StringFlag{Name: "max-bytes", Usage: "the quota, a `SIZE` such as 4GiB, or 0 for none"},
 					&cli.BoolFlag{Name: "no-flush", Usage: "keep the keys in FLUSHALL and FLUSHDB"},
 					&cli.BoolFlag{Name: "no-redelivery", Usage: "never put a popped element back, even if its reply is lost"},
+					&cli.BoolFlag{Name: "compress", Usage: "store strings compressed; quotas then count the compressed bytes"},
 				),
 				Action: con.Action(0, 1, setRule),
 			},
 			{
 				Name: "list", Usage: "show the rules and their usage",
 				Description: `The last row has the keys without a rule. Hits, misses and evictions count from the start of each node.
+COMPRESS is yes if the rule or the setting compress says so. RATIO is the plain bytes divided by the stored BYTES.
 
-JSON: {"prefix","database","default","evict","max_bytes","no_flush","no_redelivery","keys","bytes","hits","misses","evicted"}
-for each row.
+JSON: {"prefix","database","default","evict","max_bytes","no_flush","no_redelivery","compress","ratio",
+"keys","bytes","saved","hits","misses","evicted"} for each row.
 
 Examples:
   ringraft rule list`,
@@ -116,6 +121,9 @@ func withRuleFlags(cmd *console.Invocation, r rule.Rule) rule.Rule {
 	if cmd.CLI.IsSet("no-redelivery") {
 		r.NoRedelivery = cmd.CLI.Bool("no-redelivery")
 	}
+	if cmd.CLI.IsSet("compress") {
+		r.Compress = cmd.CLI.Bool("compress")
+	}
 	return r
 }
 
@@ -138,6 +146,9 @@ func setRule(ctx context.Context, cmd *console.Invocation, args []string) error 
 		return fmt.Errorf("setting the rule for %s: %w", database.Quote(r.Prefix), err)
 	}
 	cmd.Note("rule for %s: %s", database.Quote(r.Prefix), placement.FormatRule(r))
+	if cmd.CLI.IsSet("compress") && !r.Compress && m.Settings.Compress {
+		cmd.Note("the setting compress still covers these keys; ringraft cluster config set compress off ends that")
+	}
 	if db, _ := database.Split([]byte(r.Prefix)); db >= m.Settings.NumDatabases() {
 		cmd.Note("clients cannot select database %d yet; run ringraft cluster config set databases %d", db, database.Count)
 	}
@@ -157,13 +168,15 @@ func removeRule(ctx context.Context, cmd *console.Invocation, args []string) err
 }
 
 type ruleDocument struct {
-	Prefix       string `json:"prefix"`
-	Database     int    `json:"database"` // of Prefix
-	Default      bool   `json:"default"`
-	Evict        string `json:"evict"`
-	MaxBytes     int64  `json:"max_bytes"`
-	NoFlush      bool   `json:"no_flush"`
-	NoRedelivery bool   `json:"no_redelivery"`
+	Prefix       string  `json:"prefix"`
+	Database     int     `json:"database"` // of Prefix
+	Default      bool    `json:"default"`
+	Evict        string  `json:"evict"`
+	MaxBytes     int64   `json:"max_bytes"`
+	NoFlush      bool    `json:"no_flush"`
+	NoRedelivery bool    `json:"no_redelivery"`
+	Compress     bool    `json:"compress"` // by the rule or the setting
+	Ratio        float64 `json:"ratio"`
 	rule.Usage
 }
 
@@ -177,6 +190,7 @@ func listRules(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	}
 	all := func(yield func(rule.Status, error) bool) {
 		for _, s := range op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes) {
+			s.Compress = s.Compress || m.Settings.Compress
 			if !yield(s, nil) {
 				return
 			}
@@ -184,9 +198,9 @@ func listRules(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	}
 	doc := func(s rule.Status) any {
 		db, _ := database.Split([]byte(s.Prefix))
-		return ruleDocument{s.Prefix, db, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, s.Usage}
+		return ruleDocument{s.Prefix, db, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, s.Compress, s.Ratio(), s.Usage}
 	}
-	err = console.PrintEach(cmd, "listing the rules", all, doc, "PREFIX\tEVICT\tQUOTA\tFLUSH\tKEYS\tBYTES\tHITS\tMISSES\tEVICTED\tREDELIVERY", ruleRow)
+	err = console.PrintEach(cmd, "listing the rules", all, doc, "PREFIX\tEVICT\tQUOTA\tFLUSH\tKEYS\tBYTES\tHITS\tMISSES\tEVICTED\tREDELIVERY\tCOMPRESS\tRATIO", ruleRow)
 	if err != nil {
 		return err
 	}
@@ -217,6 +231,14 @@ func ruleRow(s rule.Status) string {
 	if s.NoRedelivery {
 		redelivery = "no"
 	}
-	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%d\t%d\t%d\t%s",
-		prefix, s.Evict, quota, flush, s.Keys, bytesize.Format(s.Bytes), s.Hits, s.Misses, s.Evicted, redelivery)
+	compress := "no"
+	if s.Compress {
+		compress = "yes"
+	}
+	ratio := "-"
+	if s.Compress || s.Saved != 0 {
+		ratio = fmt.Sprintf("%.1f", s.Ratio())
+	}
+	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%d\t%d\t%d\t%s\t%s\t%s",
+		prefix, s.Evict, quota, flush, s.Keys, bytesize.Format(s.Bytes), s.Hits, s.Misses, s.Evicted, redelivery, compress, ratio)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // listedRules waits until the counts are complete.
@@ -108,6 +109,40 @@ func TestNoRedeliveryLastsUntilItIsLifted(t *testing.T) {
 		got := listedRules(t, s)[0].NoRedelivery
 		if o.Code != console.ExitDone || got != step.want {
 			t.Errorf("%s: %+v, and no_redelivery is %v, want %v", step.flag, o, got, step.want)
+		}
+	}
+}
+
+func TestCompressIsListedForTheRuleAndTheSetting(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	for _, step := range []struct {
+		line, note   string
+		rule, others bool
+	}{
+		{"rule set cache: --compress", "compress", true, false},
+		{"rule set cache: --no-flush", "compress", true, false},
+		{"cluster config set compress on", "", true, true},
+		{"rule set cache: --compress=false", "still covers", true, true},
+		{"cluster config set compress off", "", false, false},
+	} {
+		o := s.Run(t, strings.Fields(step.line)...)
+		got := listedRules(t, s)
+		if o.Code != console.ExitDone || !strings.Contains(o.Err, step.note) || got[0].Compress != step.rule || got[1].Compress != step.others {
+			t.Errorf("%s: %+v, and the rules are %+v", step.line, o, got)
+		}
+	}
+}
+
+func TestTheRatioIsListedWhileKeysAreCompressed(t *testing.T) {
+	t.Parallel()
+	for want, status := range map[string]rule.Status{
+		"\tno\t-":    {Usage: rule.Usage{Bytes: 100}},
+		"\tyes\t1.0": {Rule: rule.Rule{Compress: true}},
+		"\tno\t3.5":  {Usage: rule.Usage{Bytes: 100, Saved: 250}},
+	} {
+		if got := ruleRow(status); !strings.HasSuffix(got, want) {
+			t.Errorf("row = %q, want it to end in %q", got, want)
 		}
 	}
 }

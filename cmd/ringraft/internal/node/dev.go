@@ -52,6 +52,7 @@ Examples:
 			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
 			memoryCopiesFlag(),
 			&cli.BoolFlag{Name: "witness", Usage: "make the last node a witness, which holds no keys in memory"},
+			compressFlag(),
 			leaderPlacementFlag(),
 			slotsFlag(),
 			&cli.BoolFlag{Name: "secure", Usage: "use TLS everywhere, with certificates in --data"},
@@ -116,6 +117,9 @@ func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
 	checkDevCopies(&cmd.Flags, nodes)
 	if cmd.CLI.IsSet("memory-copies") {
 		chosen = append(chosen, "--memory-copies", strconv.Itoa(cmd.CLI.Int("memory-copies")))
+	}
+	if cmd.CLI.Bool("compress") {
+		chosen = append(chosen, "--compress")
 	}
 	if cmd.UsageErr != nil {
 		return nil, cmd.UsageErr

@@ -87,10 +87,16 @@ function ruleRow(rule, memory) {
   const rest = memory.rules.length > 1 ? "All other keys" : "All keys";
   return [
     rule.default ? rest : make("a", { class: "code", href: link("keys", { db, q: searchFor(name) }) }, readable(prefix) || "(database 0)"),
-    make("span", {}, tag(rule.evict), " ", rule.no_flush ? tag("no flush") : "", " ", rule.no_redelivery ? tag("no redelivery") : ""),
+    make("span", {}, tag(rule.evict), " ", rule.no_flush ? tag("no flush") : "", " ", rule.no_redelivery ? tag("no redelivery") : "", " ", compressionTag(rule)),
     make("span", { class: "usage" }, bar(rule.bytes, limit, refusesSoon ? "bad" : ""), `${size(rule.bytes)} of ${size(limit)}${rule.max_bytes ? "" : " shared"}`),
     count(rule.keys), hits === null ? "–" : percent(hits), count(rule.evicted),
   ];
+}
+
+/** Keys stay compressed after compression is turned off. @param {Rule} rule */
+function compressionTag({ compress, bytes, saved }) {
+  if (saved > 0 && bytes > 0) return tag(`compressed ${((bytes + saved) / bytes).toFixed(1)}×`);
+  return compress ? tag("compress") : "";
 }
 
 /** Only administrators get an answer, since names of keys can be secrets. */
