@@ -16,6 +16,8 @@ import (
 var pools = map[string]string{
 	"bench.inboxes":                            "", // empty channels
 	"client.spare":                             "x.size = 0",
+	"internal/compressed.decoders":             "", // they keep neither input nor output
+	"shard/internal/compress.buffers":          "b.reset()",
 	"internal/readbatch.batches":               "reuse.Empty(",
 	"internal/readbatch.responders":            "reuse.Empty(",
 	"internal/stream.pool":                     "reuse.Poison(",
