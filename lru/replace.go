@@ -47,7 +47,7 @@ func (s *Search) Replace(value []byte, version uint64) (stamp uint64) {
 	if len(s.key)+len(value) == s.node.bytes() {
 		copy(s.cell[cellHead+len(s.key):], value)
 	} else {
-		c.rewrite(s.found, value)
+		c.rewrite(s.found, value, headOf(s.cell)&headCompressed != 0)
 	}
 	c.setVersion(s.found, version)
 	c.stamp++

@@ -42,6 +42,9 @@ func (r *rehasher) convert(rec Adopted) {
 	switch kind := KindOf(rec.Key); kind {
 	case ValueKind:
 		r.add(bytes.Clone(rec.Key), rec.Record)
+		added := &r.converted[len(r.converted)-1]
+		added.Stored = bytes.Clone(rec.Stored)
+		added.Dictionary = rec.Dictionary
 		r.convertMedia(rec.Key)
 	case FunctionKind: // its slot is fixed
 		r.add(bytes.Clone(rec.Key), rec.Record)

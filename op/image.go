@@ -24,7 +24,11 @@ type image struct {
 
 // ImageOf returns the encoded image of the record at key, for a [Replace].
 func ImageOf(v View, key []byte, rec Record) []byte {
-	im := readImage(v, key, rec)
+	im := readImage(v, key, decompressed(v, rec))
+	return im.encode(key)
+}
+
+func (im *image) encode(key []byte) []byte {
 	b := make([]byte, 0, im.cost(key, func(_, value int) int64 { return int64(value + partCost) }))
 	b = appendBytes(im.appendHead(b), im.root.Value)
 	for _, p := range im.pages {

@@ -18,7 +18,7 @@ func (o MGet) Read(v View) Result {
 	items := make([]Item, len(o.Keys))
 	size := 0
 	for i, key := range o.Keys {
-		rec, found := v.Lookup(key)
+		rec, found := lookupStored(v, key)
 		if rec.isCollection() { // it has no value
 			rec, found = Record{}, false
 		}
@@ -48,7 +48,11 @@ type MSet struct {
 	TTL     int64 // ms to live from the entry's time on; 0 is for ever
 	Protect bool  // never evict these values
 	Cond    Cond  // absent or present, of every key
+
+	compressed []bool // by pair, or nil; see Compressor
 }
+
+func (o *MSet) isCompressed(pair int) bool { return o.compressed != nil && o.compressed[pair] }
 
 // Pair is a key and the value to store there.
 type Pair struct{ Key, Value []byte }
@@ -61,6 +65,9 @@ func (o MSet) KeyAt(i int) []byte { return o.Pairs[i].Key }
 func (o MSet) Check(l Limits) *Error {
 	if len(o.Pairs) == 0 || len(o.Pairs) > MaxKeys {
 		return Invalid("pairs", "there are %d; one operation takes 1 to %d", len(o.Pairs), MaxKeys)
+	}
+	if o.compressed != nil {
+		return errCompressed()
 	}
 	size := 0
 	for _, p := range o.Pairs {
@@ -77,8 +84,8 @@ func (o MSet) Check(l Limits) *Error {
 
 func (o MSet) AppendTo(b []byte) []byte {
 	b = appendArray(b, 2*len(o.Pairs))
-	for _, p := range o.Pairs {
-		b = appendBytes(appendBytes(b, p.Key), p.Value)
+	for i, p := range o.Pairs {
+		b = appendValue(appendBytes(b, p.Key), p.Value, o.isCompressed(i))
 	}
 	return o.Cond.appendTo(appendBool(appendInt(b, o.TTL), o.Protect))
 }
@@ -86,7 +93,15 @@ func (o MSet) AppendTo(b []byte) []byte {
 func (r *reader) mset() Op {
 	o := MSet{Pairs: make([]Pair, r.pairs("pairs", MaxKeys))}
 	for i := range o.Pairs {
-		o.Pairs[i] = Pair{Key: r.bytes("key"), Value: r.bytes("value")}
+		key := r.bytes("key")
+		value, isCompressed := r.value(key)
+		o.Pairs[i] = Pair{Key: key, Value: value}
+		if isCompressed && o.compressed == nil {
+			o.compressed = make([]bool, len(o.Pairs))
+		}
+		if isCompressed {
+			o.compressed[i] = true
+		}
 	}
 	o.TTL, o.Protect, o.Cond = r.int("ttl"), r.bool("protect"), r.cond()
 	return o
@@ -98,7 +113,7 @@ func (o MSet) Apply(s State) Result {
 		if res, ok := o.Cond.judgeOneOf(s, p.Key); !ok {
 			return res
 		}
-		writes[i] = Set{Key: p.Key, Value: p.Value, TTL: o.TTL, Protect: o.Protect}
+		writes[i] = Set{Key: p.Key, Value: p.Value, TTL: o.TTL, Protect: o.Protect, compressed: o.isCompressed(i)}
 	}
 	results, err := applyAll(s, writes, false)
 	if err != nil {

@@ -187,6 +187,7 @@ func (o Scan) Read(v View) Result {
 			if !o.Values && named == ValueKind { // the record of a lock counts, since it is read
 				k.Tree = k.isCollection()
 				k.Value = nil
+				k.Compressed = false
 			}
 			size += len(k.Key) + k.Length()
 			if size > pageBytes && len(res.Items) > 0 {

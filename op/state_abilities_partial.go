@@ -1,6 +1,9 @@
 package op
 
-import "github.com/ringraft/ringraft/internal/compat"
+import (
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/compressed"
+)
 
 // partialState completes a state that has only some methods of an interface in package ability. The states of other modules are like
 // that. It uses each method that the state has, and a default for the others.
@@ -126,6 +129,10 @@ func (partialState) PrefixLockOn(Write) []byte { return nil }
 
 // PrefixConflicts refuses each lock, because such a state would not enforce it.
 func (partialState) PrefixConflicts([]byte, [][]byte) (overlaps, prepared bool) { return true, false }
+
+func (partialState) HasDictionary(compressed.ID) bool            { return false }
+func (partialState) StoreDictionary(*compressed.Dictionary) bool { return false }
+func (partialState) RetireDictionary(compressed.ID)              {}
 
 func (p partialState) SpareSessions() {
 	if s, ok := p.state.(interface{ SpareSessions() }); ok {

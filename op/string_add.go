@@ -82,7 +82,8 @@ func (o Add) apply(s Records) Result {
 	}
 	var n int64
 	if found {
-		if n, ok = number.ParseInteger(rec.Value); !ok {
+		n, ok = number.ParseInteger(rec.Value)
+		if !ok || rec.Compressed {
 			return Fail(&Error{Kind: KindConflict, Field: "value", Message: "is not an integer between -2^63 and 2^63-1 in canonical decimal form"})
 		}
 	}

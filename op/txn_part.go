@@ -62,7 +62,7 @@ func (p Part) AppendTo(b []byte) []byte {
 	b = appendArray(appendKeys(b, p.Keys), len(p.Effects))
 	for _, e := range p.Effects {
 		b = appendBool(appendBytes(appendArray(b, 5), e.Key), e.Removes)
-		b = appendInt(appendBytes(b, e.Record.Value), e.Record.Deadline)
+		b = appendInt(appendValue(b, e.Record.Value, e.Record.Compressed), e.Record.Deadline)
 		b = appendProtection(b, &e.Record)
 	}
 	return p.Answer.AppendTo(b)
@@ -85,7 +85,8 @@ func DecodePart(b []byte) (Part, error) {
 func (r *reader) effect() Effect {
 	r.tuple("effect", 5)
 	e := Effect{Key: r.bytes("key"), Removes: r.bool("removes")}
-	e.Record = Record{Value: r.bytes("value"), Deadline: r.int("deadline")}
+	e.Record.Value, e.Record.Compressed = r.value(e.Key)
+	e.Record.Deadline = r.int("deadline")
 	protection := r.protection()
 	e.Record.Rationed, e.Record.Tree, e.Record.Lock = protection == protectRationed, protection == protectTree, protection == protectLock
 	e.Record.Protected = protection == 1 || e.Record.Rationed || e.Record.isCollection() || e.Record.Lock

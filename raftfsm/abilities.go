@@ -18,6 +18,7 @@ type stateAbilities interface {
 	op.PageWriter
 	ability.Reader[op.Hash, op.GroupClock, op.Workspace]
 	ability.Writer
+	ability.Compression[op.Record]
 	ability.Group[op.SetClock, op.Flush, op.NoteFlush, op.Write, op.Result, op.Overdraft, op.Error]
 	NameChange(namesKey, key, names []byte)
 }
@@ -28,6 +29,7 @@ type viewAbilities interface {
 	op.ScanGuide
 	fieldindex.View
 	ability.Reader[op.Hash, op.GroupClock, op.Workspace]
+	ability.Compression[op.Record]
 	ability.GroupView[op.MeasureRule, op.Result]
 }
 
@@ -89,7 +91,9 @@ func (s *state) EvictDownTo(keep int64, spareLong bool, owner []byte) bool {
 }
 
 func (s *state) Flush(o op.Flush) bool {
-	s.breakPrefixLocks(database.Set{Low: o.Databases, High: o.HighDatabase})
+	databases := database.Set{Low: o.Databases, High: o.HighDatabase}
+	s.breakPrefixLocks(databases)
+	s.records.retireDictionariesOf(databases)
 	return s.flushes.Flush(o)
 }
 

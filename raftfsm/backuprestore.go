@@ -102,7 +102,7 @@ func (br *backupRestore) Refill(o op.Refill) op.Result {
 		return op.Result{Unmet: true}
 	case c.logged():
 		return br.logRefill(c, o.Adopt)
-	case slices.ContainsFunc(o.Records, isContinued): // no snapshot has the parts
+	case slices.ContainsFunc(o.Records, isContinued), slices.ContainsFunc(o.Records, needsDictionaries): // no snapshot has these yet
 		return op.Fail(op.Invalid("restore", "began before the cluster was upgraded; run it again"))
 	}
 	return c.state.adopt(o.Adopt)
@@ -164,6 +164,7 @@ func (s *state) succeedBy(next *state, own []lru.Ref, freshIDs bool) *state {
 		old := next.records.live(r.Key)
 		next.records.change(stored, &old, r.Item)
 	}
+	next.records.storeRestoredDictionaries()
 	next.records.sum += s.records.owned.term()
 	next.records.owned, next.sessions, next.txns = s.records.owned, s.sessions, s.txns
 	next.time, next.before = s.time, s.before
@@ -177,12 +178,14 @@ func (s *state) succeedBy(next *state, own []lru.Ref, freshIDs bool) *state {
 	return next
 }
 
-// recordsOfTheGroup returns copies of the records that each group has, whatever slots it serves.
+// recordsOfTheGroup returns copies of the records that each group has, whatever slots it serves. It leaves out those that only describe
+// other records.
 func (rs *records) recordsOfTheGroup() (records []lru.Ref) {
 	var keys [][]byte
 	for rank, more := uint64(0), true; more; more = rank > 0 {
 		rank = rs.cache.Walk(0, rank, pieceBytes, func(r lru.Ref) {
-			if op.KindOf(r.Key) == op.TermKind && string(r.Key) != flushmark.Key { // its stamps are those of this cache
+			ofRecords := string(r.Key) == flushmark.Key || op.IsDictionary(r.Key)
+			if op.KindOf(r.Key) == op.TermKind && !ofRecords {
 				keys = append(keys, bytes.Clone(r.Key))
 			}
 		})

@@ -40,6 +40,8 @@
 //	evictor         limit, quotas, expiry and eviction      admit.go, evict.go, expire.go, clientlocks.go
 //	backupRestore   the records that a backup brings        backuprestore.go, refills.go
 //
+// dictionaries.go keeps the dictionaries of compressed values, and decompress.go gives operations the plain values.
+//
 // snapshot.go writes a snapshot, and restore.go reads one. internal/snapfile has its format. Splits are in ownership.go and
 // inherit.go.
 package raftfsm

@@ -51,8 +51,8 @@ func (s *state) once(c *op.Command) (res op.Result) {
 	if answer := x.Answer(c.Sequence); answer != nil {
 		return *answer
 	}
-	if err := s.lockOn(c.Op); err != nil {
-		return op.Fail(err) // this is not stored: after a repeat, the keys may be unlocked
+	if err := s.refusalOf(c.Op); err != nil {
+		return op.Fail(err)
 	}
 	if x.NumAnswers() >= op.MaxUnacknowledged {
 		return op.Fail(op.Unavailable("the session has %d answers that it has not acknowledged, its limit", op.MaxUnacknowledged))

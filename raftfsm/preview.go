@@ -11,16 +11,24 @@ import (
 // Such a version is never too high, because the versions of a slot only grow. If it is too low, the key never has it, and the compare of
 // the next transaction fails. So a wrong guess costs another run, and nothing else.
 
-// preview is a view in which a prepared part has finished. Only Lookup and ReadPage show that.
+// preview is a view in which a prepared part has finished. Only lookups and ReadPage show that.
 type preview struct {
 	*view
 	part *txns.Record
 }
 
 func (p preview) Lookup(key []byte) (op.Record, bool) {
+	rec, found := p.LookupStored(key)
+	if rec.Compressed {
+		rec = p.Decompress(rec)
+	}
+	return rec, found
+}
+
+func (p preview) LookupStored(key []byte) (op.Record, bool) {
 	place, written := p.part.EffectOn(p.state.slotHash, key)
 	if !written {
-		return p.view.Lookup(key)
+		return p.view.LookupStored(key)
 	}
 	rec := place.Effect.Record
 	if place.Effect.Removes || past(rec.Deadline, p.now) {

@@ -9,6 +9,14 @@ func (s *state) Locked(key []byte) bool { return s.txns.Locked(key) }
 
 func (s *state) NumLocked() int { return s.txns.NumLocked() }
 
+// refusalOf returns why an operation cannot run now. No session keeps that, because a later try may succeed.
+func (s *state) refusalOf(o op.Op) *op.Error {
+	if err := s.lockOn(o); err != nil {
+		return err
+	}
+	return op.CheckDictionaries(s, o)
+}
+
 // lockOn returns the refusal of an operation that names a locked key. The parts of
 // transactions judge locks themselves, since they know their own.
 func (s *state) lockOn(o op.Op) *op.Error {

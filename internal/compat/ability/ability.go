@@ -1,6 +1,9 @@
 package ability
 
-import "github.com/ringraft/ringraft/internal/compat"
+import (
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/compressed"
+)
 
 // Reader is what any operation may ask.
 type Reader[Hash, GroupClock, Workspace any] interface {
@@ -55,6 +58,19 @@ type GroupOps[SetClock, Flush, NoteFlush, Write, Result any] interface {
 	PrefixLockOn(o Write) []byte
 	// PrefixConflicts reports whether another lock overlaps some prefixes, and whether a prepared transaction has a key under them.
 	PrefixConflicts(own []byte, prefixes [][]byte) (overlaps, prepared bool)
+	// HasDictionary is true of the zero id, too.
+	HasDictionary(id compressed.ID) bool
+	// StoreDictionary and RetireDictionary are for the operations of these names. The first reports false if there is no room.
+	StoreDictionary(d *compressed.Dictionary) (stored bool)
+	RetireDictionary(id compressed.ID)
+}
+
+// Compression is what a state or view has whose records may be compressed.
+type Compression[Record any] interface {
+	// LookupStored is Lookup, but decodes nothing.
+	LookupStored(key []byte) (Record, bool)
+	// Decompress returns a compressed record with its plain value, which is valid as long as that of a Lookup.
+	Decompress(rec Record) Record
 }
 
 // Batches is the part of a [Group] that stores several commands on one collection together.

@@ -100,6 +100,7 @@ func Operations() []op.Op {
 		op.RestorePrivate{Private: op.EncodeDetail(struct{}{})},
 		op.MeasureRule{OnSlot: 7, Rules: op.NewGroupRules([]rule.Rule{cache}, 1024), Cursor: []byte("0123456789")},
 		op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: 301, Eviction: op.Eviction(rule.NoEviction), Rules: op.NewGroupRules([]rule.Rule{cache}, 1024)}},
+		op.StoreDictionary{Dictionary: value}, op.RetireDictionary{ID: [8]byte{7: 1}},
 		op.SetClock{Epoch: 300, WallOffset: -1 << 35, LogOffset: 1 << 22, SetBack: 9},
 		op.Sweep{Limit: 512}, op.Lead{}, op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: 300, Eviction: op.EvictS3FIFO}},
 	}

@@ -27,6 +27,9 @@ func ItemTerms(slot uint16, key, value uint64, it lru.Item) uint64 {
 	if it.Kind == uint8(op.ClientLockKind) {
 		head |= 1 << 35
 	}
+	if it.Compressed {
+		head |= 1 << 36
+	}
 	return Term(head, key, value, it.Version, uint64(it.Deadline), 0) + OrderTerm(key, it)
 }
 

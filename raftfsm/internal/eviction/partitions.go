@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/ringraft/ringraft/internal/compressed"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/internal/sys/striped"
@@ -53,6 +54,7 @@ type size struct {
 	keys, Bytes int64
 	Unevictable int64 // the part of bytes that cannot be evicted
 	volatile    int64 // the part of bytes that can be evicted, and has a deadline
+	saved       int64 // by compression
 }
 
 // Traffic is counted by this replica alone.
@@ -256,6 +258,7 @@ func (p *Partitions) Add(slot uint16, key []byte, it *lru.Item, unclassified lru
 	case counts && it.Kind <= lru.OwnKinds:
 		if it.Stamp > p.list[partition].lastFlushed {
 			p.list[partition].keys += sign
+			p.list[partition].saved += sign * savedBytes(it)
 		}
 		p.grow(partition, it.Stamp, evictable, it.Deadline != 0, grown)
 		if IsLock(it) && yieldsShare(p.list[partition].policy) {
@@ -268,7 +271,14 @@ func (p *Partitions) Add(slot uint16, key []byte, it *lru.Item, unclassified lru
 	return 0, 0
 }
 
-// Resize counts the growth of a client's classified record, or of a page. It returns the partition.
+func savedBytes(it *lru.Item) int64 {
+	if !it.Compressed {
+		return 0
+	}
+	return int64(compressed.Length(it.Value) - len(it.Value))
+}
+
+// Resize counts the growth of a client's classified record that is not compressed, or of a page. It returns the partition.
 func (p *Partitions) Resize(r *lru.Ref, grown int64) (partition int) {
 	if r.Kind == uint8(op.PageKind) {
 		return p.addPage(collectionID{uint64(r.Slot), op.PageOwner(r.Key)}, grown)
@@ -338,7 +348,7 @@ func (p *Partitions) Statuses() []rule.Status {
 	for i, x := range p.list {
 		all[i] = rule.Status{
 			Rule:    rule.Rule{Prefix: x.prefix, Evict: x.policy.String(), MaxBytes: x.Quota},
-			Usage:   rule.Usage{Keys: x.keys, Bytes: x.Bytes, Hits: uint64(x.Hits.Load()), Misses: uint64(x.Misses.Load()), Evicted: x.Evicted.Load()},
+			Usage:   rule.Usage{Keys: x.keys, Bytes: x.Bytes, Saved: x.saved, Hits: uint64(x.Hits.Load()), Misses: uint64(x.Misses.Load()), Evicted: x.Evicted.Load()},
 			Default: i == 0,
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compressed"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 )
@@ -29,6 +30,8 @@ type Feed struct {
 type chunk struct {
 	first op.Cursor // of its first event
 	data  []byte
+	// dictionaries are those of its compressed values. The group may remove one before a reader comes.
+	dictionaries []*compressed.Dictionary
 }
 
 const (
@@ -141,7 +144,10 @@ func (f *Feed) StartAt(index uint64) {
 }
 
 // Add appends an event, and drops the oldest ones if there are too many.
-func (f *Feed) Add(e *op.Event) {
+func (f *Feed) Add(e *op.Event) { f.add(e, 0) }
+
+// add puts flags into the length of the event.
+func (f *Feed) add(e *op.Event, flags uint32) {
 	e.At = f.next
 	last := len(f.chunks) - 1
 	most := 4 + 64 + len(e.Key) + min(len(e.Value), op.EventValue) // bytes
@@ -154,7 +160,7 @@ func (f *Feed) Add(e *op.Event) {
 	data := f.chunks[last].data
 	at := len(data)
 	data = op.AppendEvent(append(data, 0, 0, 0, 0), e)
-	binary.BigEndian.PutUint32(data[at:], uint32(len(data)-at-4))
+	binary.BigEndian.PutUint32(data[at:], uint32(len(data)-at-4)|flags)
 	f.chunks[last].data = data
 	f.next.Number++
 }
@@ -209,7 +215,8 @@ func (f *Feed) events(o op.Follow, end op.Cursor) op.Events {
 	})
 	for _, chunk := range f.chunks[max(0, later-1):] {
 		for data := chunk.data; len(data) > 0; {
-			size := 4 + int(binary.BigEndian.Uint32(data))
+			head := binary.BigEndian.Uint32(data)
+			size := 4 + int(head&^compressedEvent)
 			event := data[4:size]
 			data = data[size:]
 			at := op.EventCursor(event)
@@ -223,10 +230,15 @@ func (f *Feed) events(o op.Follow, end op.Cursor) op.Events {
 				return found
 			}
 			looked += size
-			if o.Matches(op.EventKey(event)) {
-				found.Encoded = append(found.Encoded, event...)
-				n++
+			if !o.Matches(op.EventKey(event)) {
+				continue
 			}
+			if head&compressedEvent != 0 {
+				found.Encoded = chunk.appendPlainEvent(found.Encoded, event)
+			} else {
+				found.Encoded = append(found.Encoded, event...)
+			}
+			n++
 		}
 	}
 	return found

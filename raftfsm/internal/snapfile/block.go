@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/ringraft/ringraft/internal/compressed"
 	"github.com/ringraft/ringraft/internal/sys/longcopy"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -26,6 +27,8 @@ const (
 	flagTree      = 4  // since feature level 13
 	flagLock      = 8  // since feature level 17
 	flagUsed      = 16 // since feature level 32
+
+	flagCompressed = 32 // since feature level 60
 )
 
 // AppendBlockHead begins the block of a slot.
@@ -56,6 +59,9 @@ func AppendRecord(b []byte, ref lru.Ref) []byte {
 	}
 	if ref.Used {
 		flags |= flagUsed
+	}
+	if ref.Compressed {
+		flags |= flagCompressed
 	}
 	b = append(b, flags)
 	b = append(b, ref.Key...)
@@ -111,6 +117,8 @@ func (b *Block) next() bool {
 		Protected: head[32]&flagProtected != 0,
 		Sticky:    head[32]&flagSticky != 0,
 		Used:      head[32]&flagUsed != 0,
+
+		Compressed: head[32]&flagCompressed != 0,
 	}
 	switch {
 	case head[32]&flagTree != 0:
@@ -125,8 +133,10 @@ func (b *Block) next() bool {
 // check refuses what no state machine of this format writes.
 func (b *Block) check(flags byte) error {
 	switch kind := flags & (flagTree | flagLock); {
-	case flags >= 2*flagUsed || kind == flagTree|flagLock || kind != 0 && op.KindOf(b.Key) != op.ValueKind:
+	case flags >= 2*flagCompressed || kind == flagTree|flagLock || kind != 0 && op.KindOf(b.Key) != op.ValueKind:
 		return fmt.Errorf("slot %d, key %q: flags %#x are unknown", b.Slot, b.Key, flags)
+	case b.Item.Compressed && (kind == flagTree || op.KindOf(b.Key) != op.ValueKind || compressed.CheckHead(b.Item.Value) != nil):
+		return fmt.Errorf("slot %d, key %q: the value is no compressed string", b.Slot, b.Key)
 	case b.Item.Version > b.Version:
 		return fmt.Errorf("slot %d, key %q: version %d is over the slot's counter, %d", b.Slot, b.Key, b.Item.Version, b.Version)
 	case b.hash.SlotOf(b.Key) != b.Slot:

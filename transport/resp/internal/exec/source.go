@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -111,7 +112,14 @@ func (s *source) recordHere(ctx context.Context, key []byte, stamped bool) bool 
 
 func (s *source) lookIn(v op.View) {
 	s.found = found{now: v.Now()}
-	if s.found.Record, _ = v.Lookup(s.key); s.pageKey != nil {
+	stored, compresses := v.(ability.Compression[op.Record])
+	if s.withoutValue && compresses {
+		s.found.Record, _ = stored.LookupStored(s.key)
+		s.found.Compressed = false
+	} else {
+		s.found.Record, _ = v.Lookup(s.key)
+	}
+	if s.pageKey != nil {
 		page, _ := v.Lookup(s.pageKey)
 		s.found.Value = page.Value
 	}

@@ -72,7 +72,7 @@ func MemoryUsage(c *Client, q command.Request, r *wire.Reply) error {
 	defer cancel()
 	res := c.do(ctx, op.Stat{Key: q.Args[1]})
 	if res.Found {
-		r.Integer(int64(len(q.Args[1])) + res.Number + recordCost)
+		r.Integer(int64(len(q.Args[1])) + op.Stat{}.StoredBytes(&res) + recordCost)
 	} else {
 		r.Null()
 	}
