@@ -41,6 +41,7 @@ func (mt *Maintenance) Run() {
 		mt.manager.TimeSource.Check()
 		mt.manager.Majorities.Check()
 		mt.manager.CheckUsageSoon()
+		mt.manager.Compression.Maintain()
 		urgent := mt.urgent.Swap(false)
 		balance := urgent || tick%balanceTicks == 0
 		if balance {
@@ -52,6 +53,7 @@ func (mt *Maintenance) Run() {
 		for _, r := range mt.manager.Table.All() {
 			r.duties.Maintain()
 			r.Reads.Maintain()
+			r.compressor.Maintain()
 			r.restore.Follow()
 			mt.splitRoom.Maintain(r.split)
 			r.role.follow()

@@ -1,0 +1,111 @@
+package compress
+
+import (
+	"time"
+
+	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/internal/group"
+)
+
+// This file keeps the scopes in step with the group's dictionaries, and starts the learning of new ones.
+
+// Maintain is called at every tick. It does not block.
+func (c *Compressor) Maintain() {
+	p := c.currentPolicy()
+	stored := c.group.FSM.Dictionaries()
+	now := time.Now()
+	proposes := c.mayPropose()
+	c.mu.Lock()
+	c.now = now
+	c.followLocked(p, stored)
+	c.checkSamplesLocked(proposes)
+	c.mu.Unlock()
+	if proposes {
+		c.retirer.retire(c.group, p, stored, now)
+	}
+}
+
+func (c *Compressor) mayPropose() bool {
+	g := c.group
+	return g.Raft.Leads() && g.Full() == nil && g.FSM.Lineage().Follows == 0 && !g.FSM.Unloaded() && g.TimeSource.Settled()
+}
+
+// followLocked gives each scope its current dictionary. Followers do that too, so the first write of a new leader has one.
+func (c *Compressor) followLocked(p *policy, stored []raftfsm.DictionaryStatus) {
+	if len(stored) == 0 && len(c.scopes) == 0 {
+		return
+	}
+	current := make(map[string]*compressed.Dictionary, len(stored))
+	for _, d := range stored {
+		name := d.Dictionary.Scope()
+		if d.Retired {
+			continue
+		}
+		current[name] = d.Dictionary
+		if c.scopes[name] == nil {
+			c.addScopeLocked(name)
+		}
+	}
+	for name, s := range c.scopes {
+		s.use(current[name], c.now)
+		if !p.has(name) {
+			delete(c.scopes, name)
+		}
+	}
+}
+
+func (c *Compressor) checkSamplesLocked(proposes bool) {
+	c.sampling = 0
+	for _, s := range c.scopes {
+		switch {
+		case s.sample == nil:
+			continue
+		case proposes && s.sample.ready(c.now):
+			c.startLearningLocked(s)
+		case s.sample.expired(c.now):
+			s.sample = nil
+			continue
+		}
+		c.sampling++
+	}
+}
+
+func (c *Compressor) startLearningLocked(s *scope) {
+	end := c.node.beginLearning(s.attempted.IsZero())
+	if end == nil {
+		return
+	}
+	taken, name, current := s.sample, s.name, s.dictionary
+	taken.taken = true
+	started := c.group.Background.Start(func() {
+		learned := compressed.Learn(name, taken.values(c.group), current)
+		end()
+		c.endSample(s, taken)
+		if learned != nil {
+			c.store(learned)
+		}
+	})
+	if !started {
+		end()
+	}
+}
+
+func (c *Compressor) endSample(s *scope, ended *sample) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s.sample == ended {
+		s.endAttempt(time.Now())
+	}
+}
+
+// store does not wait. After a failure, the next attempt learns anew.
+func (c *Compressor) store(d *compressed.Dictionary) {
+	o := op.StoreDictionary{Dictionary: d.Encoded()}
+	c.group.Propose(o, group.Encode(o), group.ReplyFunc(func(res op.Result) {
+		if res.Err != nil && res.Err.Kind == op.KindOutOfMemory {
+			c.group.Log.Warn("a new dictionary does not fit, so values shrink less; compress fewer rules, or add memory", "scope", d.Scope())
+		}
+	}))
+}

@@ -1,0 +1,61 @@
+package compress
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/group"
+)
+
+const (
+	// mostSamples is how many scopes of a group take a sample at a time.
+	mostSamples = 8
+	// A sample that is not full will do after partialTime, if it has leastKeys. Otherwise it ends after sampleTime.
+	leastKeys   = 64
+	partialTime = 10 * time.Second
+	sampleTime  = 10 * time.Minute
+)
+
+// sample has keys that were written. Their values are read later. So it is small, and has only values that were stored, one for each key.
+type sample struct {
+	begun time.Time
+	keys  map[string]struct{}
+	bytes int
+	taken bool // for learning. Nobody changes it then
+}
+
+func newSample(now time.Time) *sample { return &sample{begun: now, keys: map[string]struct{}{}} }
+
+func (s *sample) full() bool { return s.bytes >= compressed.SampleBytes }
+
+func (s *sample) add(key []byte, length int) {
+	if s.taken || s.full() {
+		return
+	}
+	if _, known := s.keys[string(key)]; !known {
+		s.keys[string(key)] = struct{}{}
+		s.bytes += max(len(key), min(length, compressed.SamplePart))
+	}
+}
+
+func (s *sample) ready(now time.Time) bool {
+	return !s.taken && (s.full() || len(s.keys) >= leastKeys && now.Sub(s.begun) >= partialTime)
+}
+
+func (s *sample) expired(now time.Time) bool { return !s.taken && now.Sub(s.begun) >= sampleTime }
+
+// values reads the keys, which is no use of them.
+func (s *sample) values(g *group.Group) (values [][]byte) {
+	for name := range s.keys {
+		key := []byte(name)
+		g.FSM.View(key, g.Now(), nil, func(v op.View) {
+			rec, _ := v.Lookup(key)
+			if !rec.Tree && compressed.Suits(rec.Value) {
+				values = append(values, bytes.Clone(rec.Value[:min(len(rec.Value), compressed.SamplePart)]))
+			}
+		})
+	}
+	return values
+}

@@ -1,0 +1,94 @@
+package compress
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
+)
+
+// offer gives a scope values of 1,000 bytes, and returns how many it has tried. stored is 0 for those that do not shrink.
+func offer(s *scope, values int, stored func(i int) int) (tried int) {
+	for i := range values {
+		if s.tries(1000) {
+			tried++
+			s.note(1000, stored(i))
+		}
+	}
+	return tried
+}
+
+func always(stored int) func(int) int { return func(int) int { return stored } }
+
+func TestValuesThatDoNotShrinkAreSoonSkipped(t *testing.T) {
+	t.Parallel()
+	var s scope
+	if tried := offer(&s, 100_000, always(0)); tried > 130 {
+		t.Errorf("%d of 100,000 values of noise are tried", tried)
+	}
+	if tried := offer(&s, 100_000, always(200)); tried < 100_000-mostSkipped {
+		t.Errorf("%d of 100,000 are tried once they shrink", tried)
+	}
+	if tried := offer(&s, 100_000, func(i int) int { return i % 10 / 9 * 200 }); tried != 100_000 {
+		t.Errorf("%d of 100,000 are tried if one in ten shrinks", tried)
+	}
+}
+
+func TestAScopeLearnsDailyAndWhenItsRatioFalls(t *testing.T) {
+	t.Parallel()
+	now := time.Unix(1e9, 0)
+	var s scope
+	if !s.wantsSample(now) {
+		t.Fatal("a new scope takes no sample")
+	}
+	s.use(compressed.Learn("", cachevalue.Model(1).Values(32, 600), nil), now)
+	offer(&s, 2000, always(200))
+	offer(&s, 2000, always(250))
+	now = now.Add(2 * time.Second)
+	if s.wantsSample(now) {
+		t.Error("a fall by a fifth calls for a new dictionary")
+	}
+	offer(&s, 2000, always(280))
+	if !s.wantsSample(now) {
+		t.Error("a fall by over a quarter calls for no new dictionary")
+	}
+	attempts := 0
+	for end := now.Add(30 * 24 * time.Hour); now.Before(end); now = now.Add(time.Minute) {
+		if s.wantsSample(now) {
+			attempts++
+			s.endAttempt(now)
+		}
+	}
+	if attempts < 30 || attempts > 36 {
+		t.Errorf("%d attempts in 30 days", attempts)
+	}
+}
+
+func TestEachRuleAndDatabaseIsAScope(t *testing.T) {
+	t.Parallel()
+	rules := []rule.Rule{{Prefix: "@db2:a:", Compress: true}, {Prefix: "a:", Compress: true}, {Prefix: "a:b:"}}
+	for _, c := range []struct {
+		key, scope string
+		byRule     bool
+	}{
+		{"a:1", "a:", true}, {"a:b:1", "a:b:", false}, {"b", "", false}, {"@db1:a:1", "@db1:", false}, {"@db2:a:1", "@db2:a:", true},
+	} {
+		for _, all := range []bool{false, true} {
+			m := &placement.Map{FeatureLevel: compat.Newest, Rules: rules}
+			m.Settings.Compress = all
+			p := newPolicy(m)
+			scope, compresses := p.scopeOf([]byte(c.key))
+			if string(scope) != c.scope || compresses != (all || c.byRule) || p.has(c.scope) != compresses || p.has(c.key) {
+				t.Errorf("%q with compress %t: scope %q, compressed: %t", c.key, all, scope, compresses)
+			}
+		}
+	}
+	if newPolicy(&placement.Map{FeatureLevel: op.Compression - 1, Rules: rules}).isOn() {
+		t.Error("values are compressed that a node may not understand")
+	}
+}
