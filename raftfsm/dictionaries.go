@@ -194,12 +194,16 @@ type DictionaryStatus struct {
 	Records    int64 // that need it
 }
 
-// Dictionaries returns those of the group, in no order. It is for package shard.
+// Dictionaries returns those of the group. It is for package shard.
 func (f *FSM) Dictionaries() (all []DictionaryStatus) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	ds := &f.state.records.dictionaries
-	for id, d := range ds.stored {
+	if len(ds.stored) == 0 {
+		return nil
+	}
+	for _, id := range sortedIDs(ds.stored) {
+		d := ds.stored[id]
 		all = append(all, DictionaryStatus{Dictionary: d.Dictionary, Retired: d.retired, Records: ds.users[id]})
 	}
 	return all

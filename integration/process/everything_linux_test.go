@@ -35,6 +35,8 @@ func TestEverythingAtOnce(t *testing.T) {
 	cfg := client.Config{TLS: o.app, Dial: behind(n.weather())}
 	n.acts = slices.Concat(n.acts, o.wire.acts(n), o.acts(), n.slowMachines())
 	n.before = o.operate
+	loads := workload.All()
+	loads["cached values"] = workload.CachedValues()
 	n.use([]feature{
 		{activities: []activity{{1, o.backUp}}, healed: o.finish}, causalBackups(c),
 		fencedLocks(c, 8), reservations(c), rateLimits(c), boundedCounters(c, 1), watches(c), nearCaches(c, 2),
@@ -42,7 +44,7 @@ func TestEverythingAtOnce(t *testing.T) {
 		logins(c), freshReads(c, 1), scripts(c, "{one}h", "{one}z", 1), scripts(c, "a", "b", 1), poppedJobs(c),
 		idempotentRequests(c), semaphores(c), inboxes(c), hotReads(c), scans(c), streams(c), channels(c), loadedValues(c),
 		journals(c), evictedHashes(o), impatientWriters(c),
-	}, workload.All(), cfg)
+	}, loads, cfg)
 }
 
 // Exit codes of the command line.
@@ -66,7 +68,7 @@ func startOperatedCluster(t *testing.T) *operator {
 	c := livecluster.New(t, 4)
 	o := &operator{cluster: c, wire: newWire(t, len(c.Nodes)), authority: issuer.New(t), began: time.Now()}
 	t.Cleanup(c.End) // before the namespaces go
-	o.wire.attach(c, "--groups", "2")
+	o.wire.attach(c, "--groups", "2", "--compress")
 	c.Admin, c.TLS = o.user("ops")
 	_, o.app = o.user("app")
 	mountDisk(c.Nodes[0], 1024)
@@ -130,6 +132,7 @@ func (o *operator) operate() {
 		n.tally.Event("setting")
 		o.must("cluster", "config", "set", "read-leases", either("on", "on", "off"))
 		o.must("cluster", "config", "set", "eviction", either("lru", "s3-fifo"))
+		o.must("cluster", "config", "set", "compress", either("on", "on", "off"))
 	case dice == 4:
 		n.tally.Event("hot key")
 		o.must("hotkeys", either("pin", "pin", "unpin"), hotKey)

@@ -11,7 +11,7 @@ import (
 
 func learn(t testing.TB, scope string, model cachevalue.Model) *Dictionary {
 	t.Helper()
-	d := Learn(scope, model.Values(64, 600), nil)
+	d, _ := Learn(scope, model.Values(64, 600), nil)
 	if d == nil {
 		t.Fatalf("model %d gives no dictionary", model)
 	}
@@ -64,7 +64,7 @@ func TestADictionaryHasNoTextOfAFewKeys(t *testing.T) {
 		secrets[secret] = true
 		samples[i] = slices.Concat(samples[i][:200], bytes.Repeat([]byte(secret), 20), samples[i][200:]) // repeats in a value count once
 	}
-	d := Learn("", samples, nil)
+	d, _ := Learn("", samples, nil)
 	if d == nil {
 		t.Fatal("there is no dictionary")
 	}
@@ -94,7 +94,8 @@ func TestOnlyABetterDictionaryIsLearned(t *testing.T) {
 		"a few values":   {cachevalue.Model(2).Values(leastValues, 600), false},
 		"no values":      {nil, false},
 	} {
-		if got := Learn("", c.samples, current) != nil; got != c.want {
+		d, _ := Learn("", c.samples, current)
+		if got := d != nil; got != c.want {
 			t.Errorf("%s: learned %t, want %t", name, got, c.want)
 		}
 	}

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
+	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/internal/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/testkit/suite"
 	"github.com/ringraft/ringraft/internal/testkit/workload"
@@ -18,9 +20,27 @@ func TestSimOrderHolds(t *testing.T) {
 	simcluster.RunSeeds(t, suite.SimSeeds, holdOrder)
 }
 
+// TestSimOrderHoldsWithCompression adds values whose dictionary changes every few seconds.
+func TestSimOrderHoldsWithCompression(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	simcluster.RunSeeds(t, 1, func(t *testing.T, seed uint64) *workload.Tally {
+		scene, loads := simcluster.NewScene(seed), workload.All()
+		scene.Compress = true
+		scene.Strikes = max(scene.Strikes, 2*time.Second) // a leader needs some time to learn
+		scene.Thinking = 100 * time.Millisecond
+		loads["cached values"] = workload.CachedValues()
+		return holdOrderIn(t, scene, loads)
+	})
+}
+
 // holdOrder runs one simulation.
 func holdOrder(t *testing.T, seed uint64) *workload.Tally {
-	scene, loads := simcluster.NewScene(seed), workload.All()
+	return holdOrderIn(t, simcluster.NewScene(seed), workload.All())
+}
+
+func holdOrderIn(t *testing.T, scene simcluster.Scene, loads map[string]workload.Crowd) *workload.Tally {
+	seed := scene.Seed
 	t.Logf("%+v", scene)
 	var nemesis *simcluster.Nemesis
 	simcluster.InFakeTime(t, func(t *testing.T) {

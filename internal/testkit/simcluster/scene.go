@@ -28,6 +28,7 @@ type Scene struct {
 	Disks         time.Duration // at most for a write to a log
 	heartbeat     time.Duration // a leader unheard of for that long is replaced
 	Delay         time.Duration // between two nodes, one way
+	Compress      bool
 }
 
 // NewScene returns the scene of a seed.
@@ -49,6 +50,7 @@ func NewScene(seed uint64) Scene {
 func (s Scene) Tune(cfg *shard.Config) {
 	cfg.Replicas, cfg.Heartbeat = s.Nodes, s.heartbeat
 	cfg.SnapshotAfter, cfg.SnapshotInterval = s.snapshotAfter, time.Second
+	cfg.Compress = s.Compress
 }
 
 // Trouble lets the workloads run while the nemesis strikes, for a while.

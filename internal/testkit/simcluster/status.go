@@ -188,3 +188,13 @@ func (c *Cluster) NoLocks() {
 		}
 	}
 }
+
+// Dictionaries returns the keys of those that the group of slot 0 has at a node.
+func (c *Cluster) Dictionaries(id string) (keys []string) {
+	for _, it := range c.At(id, op.Scan{Cursor: op.ScanCursor(0, nil), Limit: op.MaxKeys, Attached: true}, op.Local).Items {
+		if op.IsDictionary(it.Key) {
+			keys = append(keys, string(it.Key))
+		}
+	}
+	return keys
+}

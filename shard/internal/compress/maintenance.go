@@ -1,6 +1,7 @@
 package compress
 
 import (
+	"math"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/compressed"
@@ -80,11 +81,11 @@ func (c *Compressor) startLearningLocked(s *scope) {
 	taken, name, current := s.sample, s.name, s.dictionary
 	taken.taken = true
 	started := c.group.Background.Start(func() {
-		learned := compressed.Learn(name, taken.values(c.group), current)
+		learned, ratio := compressed.Learn(name, taken.values(c.group), current)
 		end()
-		c.endSample(s, taken)
+		c.endSample(s, taken, ratio)
 		if learned != nil {
-			c.store(learned)
+			c.store(learned, ratio)
 		}
 	})
 	if !started {
@@ -92,20 +93,24 @@ func (c *Compressor) startLearningLocked(s *scope) {
 	}
 }
 
-func (c *Compressor) endSample(s *scope, ended *sample) {
+func (c *Compressor) endSample(s *scope, ended *sample, ratio float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s.sample == ended {
-		s.endAttempt(time.Now())
+		s.endAttempt(time.Now(), ratio)
 	}
 }
 
 // store does not wait. After a failure, the next attempt learns anew.
-func (c *Compressor) store(d *compressed.Dictionary) {
+func (c *Compressor) store(d *compressed.Dictionary, ratio float64) {
 	o := op.StoreDictionary{Dictionary: d.Encoded()}
 	c.group.Propose(o, group.Encode(o), group.ReplyFunc(func(res op.Result) {
-		if res.Err != nil && res.Err.Kind == op.KindOutOfMemory {
-			c.group.Log.Warn("a new dictionary does not fit, so values shrink less; compress fewer rules, or add memory", "scope", d.Scope())
+		log := c.group.Log.With("prefix", d.Scope())
+		switch {
+		case res.Err == nil:
+			log.Info("dictionary learned", "ratio", math.Round(10*ratio)/10)
+		case res.Err.Kind == op.KindOutOfMemory:
+			log.Warn("a new dictionary does not fit, so values shrink less; compress fewer rules, or add memory")
 		}
 	}))
 }

@@ -45,11 +45,14 @@ func (s *scope) use(d *compressed.Dictionary, now time.Time) {
 	if d.ID() == s.dictionary.ID() {
 		return
 	}
+	expected := s.bestRatio // of the attempt that has found d. The values may have changed again since
 	*s = scope{name: s.name, dictionary: d}
-	if d != nil {
-		s.attempted = now
-		s.pause = leastPause
+	if d == nil {
+		return
 	}
+	s.attempted = now
+	s.pause = leastPause
+	s.bestRatio = expected
 }
 
 // tries reports whether a value is worth the CPU.
@@ -98,11 +101,11 @@ func (s *scope) wantsSample(now time.Time) bool {
 	return s.sample == nil && now.Sub(s.attempted) >= pause
 }
 
-// endAttempt is called whatever has become of a sample.
-func (s *scope) endAttempt(now time.Time) {
+// endAttempt is called whatever has become of a sample. Later ratios are compared with the one that it has shown.
+func (s *scope) endAttempt(now time.Time, ratio float64) {
 	s.sample = nil
 	s.attempted = now
 	s.pause = min(max(s.pause*pauseFactor, leastPause), mostPause)
-	s.bestRatio = 0
+	s.bestRatio = ratio
 	s.fallen = false
 }

@@ -46,7 +46,8 @@ func TestAScopeLearnsDailyAndWhenItsRatioFalls(t *testing.T) {
 	if !s.wantsSample(now) {
 		t.Fatal("a new scope takes no sample")
 	}
-	s.use(compressed.Learn("", cachevalue.Model(1).Values(32, 600), nil), now)
+	d, _ := compressed.Learn("", cachevalue.Model(1).Values(32, 600), nil)
+	s.use(d, now)
 	offer(&s, 2000, always(200))
 	offer(&s, 2000, always(250))
 	now = now.Add(2 * time.Second)
@@ -61,11 +62,22 @@ func TestAScopeLearnsDailyAndWhenItsRatioFalls(t *testing.T) {
 	for end := now.Add(30 * 24 * time.Hour); now.Before(end); now = now.Add(time.Minute) {
 		if s.wantsSample(now) {
 			attempts++
-			s.endAttempt(now)
+			s.endAttempt(now, 3.5)
 		}
 	}
 	if attempts < 30 || attempts > 36 {
 		t.Errorf("%d attempts in 30 days", attempts)
+	}
+}
+
+func TestAChangeRightAfterAnAttemptIsNoticed(t *testing.T) {
+	t.Parallel()
+	now := time.Unix(1e9, 0)
+	var s scope
+	s.endAttempt(now, 5)
+	offer(&s, 600, always(800))
+	if !s.wantsSample(now.Add(2 * time.Second)) {
+		t.Error("the scope waits for its next regular attempt")
 	}
 }
 
