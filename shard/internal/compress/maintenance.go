@@ -81,9 +81,10 @@ func (c *Compressor) startLearningLocked(s *scope) {
 	taken, name, current := s.sample, s.name, s.dictionary
 	taken.taken = true
 	started := c.group.Background.Start(func() {
-		learned, ratio := compressed.Learn(name, taken.values(c.group), current)
+		values := taken.values(c.group)
+		learned, ratio := compressed.Learn(name, values, current)
 		end()
-		c.endSample(s, taken, ratio)
+		c.endSample(s, taken, len(values), ratio)
 		if learned != nil {
 			c.store(learned, ratio)
 		}
@@ -93,10 +94,15 @@ func (c *Compressor) startLearningLocked(s *scope) {
 	}
 }
 
-func (c *Compressor) endSample(s *scope, ended *sample, ratio float64) {
+// endSample counts no attempt if most writes of the sample have left no value. Then the next sample begins at once.
+func (c *Compressor) endSample(s *scope, ended *sample, values int, ratio float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s.sample == ended {
+	switch {
+	case s.sample != ended:
+	case values < len(ended.keys)/leastFoundShare:
+		s.sample = nil
+	default:
 		s.endAttempt(time.Now(), ratio)
 	}
 }

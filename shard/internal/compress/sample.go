@@ -2,6 +2,7 @@ package compress
 
 import (
 	"bytes"
+	"context"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/compressed"
@@ -16,6 +17,10 @@ const (
 	leastKeys   = 64
 	partialTime = 10 * time.Second
 	sampleTime  = 10 * time.Minute
+	// A sample counts if one in leastFoundShare of its keys has a value.
+	leastFoundShare = 8
+	// readTime bounds the waiting for the values of a sample.
+	readTime = 2 * time.Second
 )
 
 // sample has keys that were written. Their values are read later. So it is small, and has only values that were stored, one for each key.
@@ -46,16 +51,41 @@ func (s *sample) ready(now time.Time) bool {
 
 func (s *sample) expired(now time.Time) bool { return !s.taken && now.Sub(s.begun) >= sampleTime }
 
-// values reads the keys, which is no use of them.
+// values reads the keys, which is no use of them. It waits for the writes that were sampled, and leaves out what readTime does not allow.
 func (s *sample) values(g *group.Group) (values [][]byte) {
+	ctx, cancel := context.WithTimeout(g.Context, readTime)
+	defer cancel()
+	applied := make(chan struct{})
+	g.Batcher.AfterQueued(func() { close(applied) })
+	await(ctx, applied)
 	for name := range s.keys {
-		key := []byte(name)
-		g.FSM.View(key, g.Now(), nil, func(v op.View) {
-			rec, _ := v.Lookup(key)
-			if !rec.Tree && compressed.Suits(rec.Value) {
-				values = append(values, bytes.Clone(rec.Value[:min(len(rec.Value), compressed.SamplePart)]))
-			}
-		})
+		if value := readValue(ctx, g, []byte(name)); value != nil {
+			values = append(values, value)
+		}
 	}
 	return values
+}
+
+// readValue returns the beginning of a string that can be compressed, or nil.
+func readValue(ctx context.Context, g *group.Group, key []byte) (value []byte) {
+	read := func(v op.View) {
+		rec, _ := v.Lookup(key)
+		if !rec.Tree && compressed.Suits(rec.Value) {
+			value = bytes.Clone(rec.Value[:min(len(rec.Value), compressed.SamplePart)])
+		}
+	}
+	for {
+		_, released := g.FSM.View(key, g.Now(), nil, read)
+		if released == nil || ctx.Err() != nil {
+			return value
+		}
+		await(ctx, released)
+	}
+}
+
+func await(ctx context.Context, done <-chan struct{}) {
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
 }
