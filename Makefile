@@ -204,6 +204,7 @@ REDIS ?= $(or $(RINGRAFT_ORACLE),$(shell command -v redis-server))
 MEASURING = test -count=1 -v -timeout 0
 bench-tests:
 	go $(MEASURING) ./integration/process -run '^TestCostOfAn(Archive|Undo)$$' -archive-cost
+	go $(MEASURING) ./integration/process -run '^TestCostOfCompression$$' -compression-cost
 	go $(MEASURING) ./integration/process/fronts -run '^TestTenantsDoNotHurtEachOther$$' -tenants 20s
 	go $(MEASURING) ./integration/process -run '^TestGapAfterAKill$$' -long
 	go -C integration/redisclients $(MEASURING) -run '^TestHitRate$$' -hit-requests 600000 -redis=$(REDIS)

@@ -17,7 +17,7 @@ func (c *Compressor) Maintain() {
 	p := c.currentPolicy()
 	stored := c.group.FSM.Dictionaries()
 	now := time.Now()
-	proposes := c.mayPropose()
+	proposes := (p.isOn() || len(stored) > 0) && c.mayPropose()
 	c.mu.Lock()
 	c.now = now
 	c.followLocked(p, stored)
