@@ -138,7 +138,7 @@ func TestNoCallMovesMuch(t *testing.T) {
 }
 
 // TestCellsFitClosely: of all sizes of cells a record gets the smallest that holds it, and
-// wastes a thirty-second of it up to 1 KiB, an eighth of it above, but for a few bytes.
+// wastes a thirty-second of it up to 1 KiB, a twenty-second up to 8 KiB and a twelfth above, but for a few bytes.
 func TestCellsFitClosely(t *testing.T) {
 	t.Parallel()
 	a := newCells()
@@ -151,7 +151,7 @@ func TestCellsFitClosely(t *testing.T) {
 		if most := max(fineStep-1, size/32); size <= fineMax && int(class.size)-size > most {
 			t.Fatalf("%d bytes get a cell of %d", size, class.size)
 		}
-		if size > fineMax && int(class.size)-size > size/8 {
+		if waste := int(class.size) - size; size > fineMax && (waste > size/12 || size <= 8<<10 && waste > size/22) {
 			t.Fatalf("%d bytes get a cell of %d", size, class.size)
 		}
 	}
