@@ -42,9 +42,9 @@ func (a *appliedLog) trailing() uint64 {
 func (a *appliedLog) long(most uint64) bool { return a.entries.Load() >= int64(most) }
 
 // large reports whether the entries have more bytes than they may. share is the replica's share of
-// nodeLogBytes, and state is the size of its state.
-func (a *appliedLog) large(share, state int64) bool {
-	return a.bytes.Load() >= max(share, state/byteCost)
+// nodeLogBytes, and replay is the cost that they may have beyond that.
+func (a *appliedLog) large(share, replay int64) bool {
+	return a.bytes.Load() >= max(share, replay/byteCost)
 }
 
 func (a *appliedLog) replayCost() int64 { return replayCost(a.entries.Load(), a.bytes.Load()) }

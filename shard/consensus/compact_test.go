@@ -34,21 +34,21 @@ func TestTrailingEntriesFitTheirBytes(t *testing.T) {
 	}
 }
 
-func TestLargeEntriesAreCompactedAtHalfTheSizeOfTheState(t *testing.T) {
+func TestLargeEntriesAreCompactedAtHalfTheAllowedReplay(t *testing.T) {
 	t.Parallel()
 	const logged = 64 << 20
 	for name, tc := range map[string]struct {
-		share, state int64
-		want         bool
+		share, replay int64
+		want          bool
 	}{
 		"small state":         {share: logged, want: true},
-		"twice the log":       {share: logged, state: 2 * logged, want: true},
-		"over twice the log":  {share: logged, state: 2*logged + 2},
+		"twice the log":       {share: logged, replay: 2 * logged, want: true},
+		"over twice the log":  {share: logged, replay: 2*logged + 2},
 		"the share is larger": {share: logged + 1},
 	} {
 		var a appliedLog
 		a.bytes.Store(logged)
-		if got := a.large(tc.share, tc.state); got != tc.want {
+		if got := a.large(tc.share, tc.replay); got != tc.want {
 			t.Errorf("%s: too large is %v, want %v", name, got, tc.want)
 		}
 	}
@@ -130,14 +130,14 @@ func TestRestartsDoNotAddUp(t *testing.T) {
 	}
 }
 
-func TestSnapshotWaitsUntilTheReplayCostsAsMuchAsTheState(t *testing.T) {
+func TestSnapshotWaitsUntilTheReplayCostsTwiceAsMuchAsTheState(t *testing.T) {
 	const step = 1000
 	for name, tc := range map[string]struct {
 		state       int64
 		after, want uint64
 	}{
 		"small state":          {state: 1 << 20, want: 17_000},
-		"large state":          {state: 120 << 20, want: 39_000},
+		"large state":          {state: 60 << 20, want: 39_000},
 		"SnapshotAfter is set": {state: 120 << 20, after: 2000, want: 2000},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,7 +9,10 @@ import (
 
 // Only a snapshot shortens a log, and it needs room beside the old one. So a node must take it before its logs have filled that room.
 // The disk is short when just the largest snapshot and the entries during it still fit. From then on, replicas take each snapshot that
-// frees enough, and keep no entries for stragglers. See docs/decisions/0005-snapshots-and-digests.md.
+// frees enough, and keep no entries for stragglers.
+//
+// A disk is roomy when it also has space for a backup and an archive. Only the surplus beyond that is spent on fewer writes: on longer
+// logs, and on spare segments (sparesegments.go). See docs/decisions/0005-snapshots-and-digests.md.
 
 const (
 	// diskMargin covers the segments that the log allocates in advance.
@@ -19,6 +22,9 @@ const (
 	// A snapshot on a short disk must free 1/worthShare of its size, and leastGain bytes. That bounds how often the state is written.
 	worthShare = 8
 	leastGain  = 1 << 20
+	// An archive in a directory leaves 1/archiveShare of its disk free, but at most archiveMargin bytes.
+	archiveShare  = 10
+	archiveMargin = 1 << 30
 )
 
 const noRoomForSnapshot = "the disk has no room for a snapshot, so the log grows; free space there, or delete keys"
@@ -26,7 +32,10 @@ const noRoomForSnapshot = "the disk has no room for a snapshot, so the log grows
 // diskRoom is what the last beat has found.
 type diskRoom struct {
 	short atomic.Bool
+	tight atomic.Bool // it is not roomy
 	full  atomic.Bool // it takes no writes of clients
+
+	spares spareSegments
 }
 
 // room is without limit for a store that has no disk.
@@ -38,14 +47,24 @@ func (h *Host) room() storage.Room {
 }
 
 func (h *Host) checkDisk(open []*Replica) {
-	var largest int64
+	var largest, states int64
 	for _, r := range open {
-		largest = max(largest, r.compactor.stateSize())
+		state := r.compactor.stateSize()
+		largest = max(largest, state)
+		states += state
 	}
-	needed := largest + largest/2 + diskMargin + marginSeconds*h.snapshots.logs.perSecond()
+	growth := h.snapshots.logs.perSecond()
+	needed := largest + largest/2 + diskMargin + marginSeconds*growth
 	left := h.room().Writes
 	h.disk.short.Store(left < needed)
 	h.disk.full.Store(left < 0)
+	disk, reuses := h.cfg.Store.(reusingStore)
+	if !reuses {
+		return
+	}
+	surplus := left - needed - states - min(disk.DiskSize()/archiveShare, archiveMargin)
+	h.disk.tight.Store(surplus < 0)
+	disk.KeepSpare(min(surplus, h.disk.spares.useful(states, growth)))
 }
 
 // snapshotFreesDisk reports whether the disk is short, and a snapshot is much smaller than the old one and the log together.

@@ -314,3 +314,30 @@ func TestASnapshotWaitsUntilItFits(t *testing.T) {
 		}
 	})
 }
+
+func TestASmallNodeWritesOneSnapshotAtATime(t *testing.T) {
+	for memory, overlaps := range map[int64]int64{soleSnapshotMemory: 0, 2 * soleSnapshotMemory: 1} {
+		bubble.Test(t, func(t *testing.T) {
+			host := newLoneHost(t, newMemory(t), 0)
+			host.snapshots.preserved.limit = memory
+			g := &largeGroup{writeTime: 10 * time.Second}
+			for group := range uint64(2) {
+				r, err := host.Open(Config{
+					Group: group + 1, Generation: 1, Members: membersOn("n1"), Blank: blank,
+					Machine: slowMachine{SmallMachine(new(tally)), g}, StateBytes: func() int64 { return largeState },
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer r.Close()
+				time.Sleep(3 * time.Second)
+				appendSmall(t, r, 1)
+				r.Snapshot()
+			}
+			time.Sleep(time.Minute)
+			if g.written.Load() != 2 || g.overlaps.Load() != overlaps {
+				t.Errorf("%d bytes: %d snapshots, of which %d began beside another; want 2 and %d", memory, g.written.Load(), g.overlaps.Load(), overlaps)
+			}
+		})
+	}
+}

@@ -17,7 +17,7 @@ import (
 const (
 	leastPace = 8 << 20 // bytes/s
 	// logLead is how much faster snapshots are written than the replay cost of the node's logs grows. A snapshot is due when that cost
-	// equals the state. So a node writes snapshots for a quarter of the time, and three nodes can take turns.
+	// is at least the state. So a node writes snapshots for at most a quarter of the time, and three nodes can take turns.
 	logLead = 4
 	// longestRest is how many bytes a stopping replica still writes to finish its snapshot.
 	longestRest = 256 << 20

@@ -23,6 +23,8 @@ const (
 	turnPause = 500 * time.Millisecond
 	// overdue is how many times the log may grow while its snapshot waits.
 	overdue = 2
+	// soleSnapshotMemory: with at most so many bytes for snapshots, a node writes only one at a time. Each has a copy of a long value.
+	soleSnapshotMemory = 32 << 20
 )
 
 // snapshotTurn is a node's part in that.
@@ -86,7 +88,7 @@ func (c *compactor) awaitTurn() (end func(), stopping bool) {
 }
 
 // awaitOwnNode waits for the snapshots of the node's other replicas. It returns false if this one must begin beside them. A short disk
-// has room for only one.
+// has room for only one, and so has a small memory.
 func (c *compactor) awaitOwnNode(mustBegin func() bool) bool {
 	var pause time.Duration
 	for {
@@ -98,8 +100,13 @@ func (c *compactor) awaitOwnNode(mustBegin func() bool) bool {
 		case <-time.After(pause):
 		}
 		pause = turnPause
-		if mustBegin() && !c.host.disk.short.Load() {
+		if mustBegin() && c.host.hasRoomForSeveralSnapshots() {
 			return false
 		}
 	}
+}
+
+func (h *Host) hasRoomForSeveralSnapshots() bool {
+	memory := h.snapshots.preserved.limit
+	return !h.disk.short.Load() && (memory == 0 || memory > soleSnapshotMemory)
 }

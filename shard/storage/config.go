@@ -31,10 +31,10 @@ type Config struct {
 	// MinFree is how many bytes must be free on the disk for Full to return nil; 0
 	// for 64 MiB.
 	MinFree int64
+	// CacheBytes is how much memory the newest log entries take, bookkeeping included; 0 for 16 MiB.
+	CacheBytes int
 
-	// Only tests change these.
-	cacheBytes   int // of recent log entries in memory, bookkeeping included; 16 MiB
-	segmentBytes int // see [sharedlog.Config]
+	segmentBytes int // see [sharedlog.Config]; only tests change it
 }
 
 // withDefaults returns c with the zero values replaced.
@@ -52,7 +52,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Log != "" && !c.Log.known() {
 		return c, fmt.Errorf("storage: Log is %q; it is one of %q", c.Log, LogKinds())
 	}
-	c.cacheBytes = cmp.Or(c.cacheBytes, 16<<20)
+	c.CacheBytes = cmp.Or(c.CacheBytes, 16<<20)
 	if err := cmp.Or(
 		defaults.Set("StallAfter", &c.StallAfter, defaultStallAfter),
 		defaults.Set("MinFree", &c.MinFree, 64<<20),

@@ -206,7 +206,7 @@ func TestEntryDamagedWhileOpenIsDamage(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			cfg := testConfig()
-			cfg.Log, cfg.cacheBytes = kind, 1
+			cfg.Log, cfg.CacheBytes = kind, 1
 			path := t.TempDir()
 			r := openReplica(t, openDirWith(t, path, cfg))
 			store(t, r.Logs, &raft.Log{Index: 1, Term: 1, Data: []byte("as it was stored")})

@@ -73,7 +73,7 @@ func TestReplicaCreationInterruptedByACrash(t *testing.T) {
 
 func TestReadersDuringWritesAndTruncation(t *testing.T) {
 	eachLog(t, func(t *testing.T, cfg Config) {
-		cfg.cacheBytes = 2000
+		cfg.CacheBytes = 2000
 		d := openDirWith(t, t.TempDir(), cfg)
 		r := openReplica(t, d)
 		const last = 60

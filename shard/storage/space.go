@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ringraft/ringraft/shard/storage/sharedlog"
 )
 
 // spacePeriod is how old an answer of the file system may be.
@@ -13,6 +15,7 @@ const spacePeriod = 500 * time.Millisecond
 
 // space watches the room that is left on the disk. Writes stop while there is still
 // enough of it for what must not fail: votes, terms, and the entries under way.
+// The log's spare segments count as free, since they are deleted long before the disk is full.
 type space struct {
 	path  string
 	min   int64
@@ -20,6 +23,8 @@ type space struct {
 	look  atomic.Int64 // when to look again, in ns since start
 	free  atomic.Int64 // bytes
 	total atomic.Int64 // bytes, without those that only root may use
+
+	log atomic.Pointer[sharedlog.Log] // nil until it is read, and with other kinds of log
 }
 
 func newSpace(path string, min int64) (*space, error) {
@@ -32,9 +37,16 @@ func (s *space) measure() error {
 	if err := unix.Statfs(s.path, &fs); err != nil {
 		return fmt.Errorf("the free space cannot be read: %w", err)
 	}
-	s.free.Store(int64(fs.Bavail) * int64(fs.Bsize))
+	s.free.Store(int64(fs.Bavail)*int64(fs.Bsize) + s.spareBytes())
 	s.total.Store((int64(fs.Blocks-fs.Bfree) + int64(fs.Bavail)) * int64(fs.Bsize))
 	return nil
+}
+
+func (s *space) spareBytes() int64 {
+	if log := s.log.Load(); log != nil {
+		return log.SpareBytes()
+	}
+	return 0
 }
 
 // recentFree returns the free bytes, as measured at most spacePeriod ago.
@@ -92,6 +104,16 @@ func (d *Dir) Free() (bytes int64, known bool) { return d.space.free.Load(), tru
 
 // DiskSize returns the used and the free bytes of the disk together.
 func (d *Dir) DiskSize() int64 { return d.space.total.Load() }
+
+// KeepSpare is [sharedlog.Log.KeepSpare]. Other kinds of log ignore it.
+func (d *Dir) KeepSpare(bytes int64) {
+	if log := d.space.log.Load(); log != nil {
+		log.KeepSpare(bytes)
+	}
+}
+
+// SpareBytes is [sharedlog.Log.SpareBytes]. They are a part of Free.
+func (d *Dir) SpareBytes() int64 { return d.space.spareBytes() }
 
 // Free is as for [Dir]. There is no disk.
 func (m *Memory) Free() (bytes int64, known bool) { return 0, false }

@@ -37,7 +37,7 @@ func (c *compactor) run() {
 // compact gives up what is not needed, until the log is small enough.
 func (c *compactor) compact() error {
 	for {
-		if err := c.giveUp(); err != nil {
+		if err := errors.Join(c.giveUp(), c.log.spares.retired.trim()); err != nil {
 			return err
 		}
 		oldest := c.log.chain.oversized(slackSegments * c.log.segmentBytes)

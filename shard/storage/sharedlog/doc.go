@@ -39,4 +39,5 @@
 // Only the oldest segment is ever given up, once no view needs it. If entries of views
 // that are idle or lag behind keep it while most of the log is not needed any more,
 // they are written once more at the end; so the log takes no more than [Config] says.
+// Freed segments are reused, as many as [Log.KeepSpare] allows.
 package sharedlog

@@ -26,7 +26,7 @@ const (
 // Config configures a log. The zero value works.
 type Config struct {
 	// SegmentBytes is the size of a segment, 4 KiB to 1 GiB. 0 is 16 MiB. After compaction, the log
-	// takes at most twice what its entries need, and eight segments.
+	// takes at most twice what its entries need, eight segments, and what [Log.KeepSpare] allows.
 	SegmentBytes int
 	// Logger gets warnings about things that are tried again. nil discards them.
 	Logger *slog.Logger
@@ -137,6 +137,17 @@ func (l *Log) whenever(woken tasks.Signal, task func()) {
 		}
 	})
 }
+
+// KeepSpare lets the log keep so many bytes of freed segments for reuse. At first it is 0. Further ones are deleted in the background.
+func (l *Log) KeepSpare(bytes int64) {
+	surplus := l.spares.retired.allow(bytes)
+	if surplus {
+		l.compactor.wake.Send()
+	}
+}
+
+// SpareBytes returns how much room on the disk KeepSpare(0) would free.
+func (l *Log) SpareBytes() int64 { return l.spares.retired.extraBytes() }
 
 // Create makes an empty view. If the view exists, it is emptied.
 func (l *Log) Create(id ID) error {
