@@ -18,6 +18,8 @@ func (m Map) Check() error {
 		return refuse("feature level", "is 0; it must be at least 1")
 	case m.Hash > op.RedisHash:
 		return refuse("hash", "%d is unknown; update this program", m.Hash)
+	case m.Bonus < 0 || m.Bonus > wholeBonus:
+		return refuse("bonus", "is %d; it must lie between 0 and %d", m.Bonus, wholeBonus)
 	}
 	if err := checkNodes(m.Nodes); err != nil {
 		return err

@@ -28,10 +28,15 @@ type Usage struct {
 	KeptPrefixes map[string]int64
 	// Staged is what a restore has brought so far. It will replace Bytes.
 	Staged int64
+	// Held is the memory that Bytes take, as allocated. 0 is unknown.
+	Held int64
 }
 
 // NextDivision returns the division that is due, if there is one.
 func (m Map) NextDivision(r Report) (Division, bool) {
+	if bonus := m.nextBonus(r); bonus != m.Bonus {
+		return Division{Epoch: m.Epoch, Bonus: &bonus}, true
+	}
 	division, sharesChange := m.nextShares(r)
 	division.Epoch = m.Epoch
 	if sharesChange {

@@ -36,11 +36,12 @@ type Shares struct {
 	Quotas map[string]int64 `codec:"quotas,omitempty"` // by prefix
 }
 
-// Division gives some groups new shares, or new loans.
+// Division gives some groups new shares or new loans, or the cluster a new [Map.Bonus].
 type Division struct {
 	Epoch  uint64        `codec:"epoch"` // of the map that it was planned for
 	Groups []GroupShares `codec:"groups"`
 	Loans  []GroupShares `codec:"loans,omitempty"`
+	Bonus  *int64        `codec:"bonus,omitempty"`
 }
 
 // GroupShares are the new shares of a group.
@@ -65,6 +66,9 @@ func (m Map) WithDivision(d Division) Map {
 		if i, found := m.findGroup(g.Group); found {
 			m.Groups[i].Loans = g.Shares.orNil()
 		}
+	}
+	if d.Bonus != nil {
+		m.Bonus = *d.Bonus
 	}
 	m.Epoch++
 	return m

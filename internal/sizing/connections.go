@@ -12,7 +12,8 @@ func (s Shares) SocketLimit(runtime int64) int64 {
 // ForConnections returns the bytes for connections beyond those that Clients covers: a part of Working, and what the records leave. Open
 // connections may keep more than new ones get, so that no small change closes one.
 func (s Shares) ForConnections(u RecordUse) (toOpen, toKeep int64) {
-	unused := max(s.Room()-u.Total().Committed, 0) / 8 * 9
-	working := max(s.Ceiling()-s.Records-s.Clients, 8*mib) // beyond the Ceiling, the garbage collector would never pause
+	committed := u.Total().Committed
+	unused := max(s.Records-committed/8*9, s.Records-max(u.Held, committed), 0)
+	working := max(min(s.Total/8*3-96*mib, s.Total/16+64*mib), 8*mib) // with more, the garbage collector would never pause
 	return unused + working/2, unused + working/3*2
 }

@@ -48,6 +48,9 @@ func (s Shares) Spare(u RecordUse) int64 {
 	return max(s.Records-u.Held, s.Room()-total.Committed-total.Pending)
 }
 
+// MostCommitted returns the logical bytes that groups reach within their limits: all of Records, and their margins.
+func (s Shares) MostCommitted() int64 { return s.Records + s.Records/16 }
+
 // ForReads returns the part of Working that a large read may use. The node takes no large write from its clients meanwhile.
 func (s Shares) ForReads() int64 { return s.Working / 2 }
 

@@ -11,6 +11,7 @@ type Shares struct {
 	Working   int64 // for the program, log entries, watches and garbage
 	Feed      int64 // the part of Working for watches
 	LogIndex  int64 // the part of Working for the indexes of the logs
+	LogCache  int64 // the part of Working for the newest log entries
 	Records   int64 // the rest
 }
 
@@ -27,11 +28,20 @@ func Divide(total, clients int64) Shares {
 	}
 	s := Shares{Total: total, Clients: clients}
 	s.Snapshots = max(total/32, 8*mib)
-	s.Working = min(total/8*3, 160*mib+total/16)
+	s.Working = working(total)
 	s.Feed = min(total/32, 64*mib)
 	s.LogIndex = total / 32
+	s.LogCache = min(total/64, 16*mib)
 	s.Records = max(total-s.Clients-s.Snapshots-s.Working, total/8)
 	return s
+}
+
+// working returns the share Working. With the idle part of Clients, it holds the copies of the largest write: one of 16 MiB from a total
+// of 512 MiB on, and one of 9 MiB at 256 MiB. TestNodesStayWithinTheirMemory checks that.
+func working(total int64) int64 {
+	ample := max(108*mib+total/16, 156*mib)
+	affordable := max(total/8*3-36*mib, total/5)
+	return min(ample, affordable)
 }
 
 // ForWitness returns the shares of a node without records. A witness keeps as long a log as a data node, so the indexes get more.
@@ -43,12 +53,24 @@ func (s Shares) ForWitness() Shares {
 	return s
 }
 
-// Room returns how many logical bytes fit into Records. Size classes round a record up by at most an eighth.
+// Room returns how many logical bytes fit into Records, whatever their sizes. Size classes round a record up by at most an eighth.
+// The cluster gives records what they do not need of that, see placement.Map.Bonus.
 func (s Shares) Room() int64 { return s.Records / 9 * 8 }
+
+// UsualRoom returns how many logical bytes fit with that bonus, if the sizes of keys and values vary around a mean.
+func (s Shares) UsualRoom(mean int64) int64 {
+	if mean <= 8<<10 {
+		return s.Records / 51 * 50
+	}
+	return s.Records / 17 * 16 // larger size classes lie further apart
+}
 
 // Ceiling returns how much memory the Go runtime may have. The rest of Total is for the program's code, and for what is allocated
 // during a collection.
-func (s Shares) Ceiling() int64 { return max(s.Total-s.Total/32-96*mib, s.Total/2) }
+func (s Shares) Ceiling() int64 {
+	margin := s.Total/32 + min(36*mib+s.Total/8, 96*mib)
+	return max(s.Total-margin, s.Total/2)
+}
 
 // HeapLimit returns Go's soft memory limit for a node whose records take held bytes. It is above the Ceiling only if the records are too
 // many for Total, because of a max-bytes that was set by hand. Endless collections would not help then.

@@ -84,8 +84,8 @@ func TestTheDocumentHasTheRoom(t *testing.T) {
 	for _, c := range []struct {
 		name         string
 		total, least int64 // MiB, and percent
-	}{{"256MiB", 256, 30}, {"512MiB", 512, 40}, {"1GiB", 1 << 10, 55}, {"3GiB", 3 << 10, 60}, {"8GiB", 8 << 10, 70}, {"32GiB", 32 << 10, 75}} {
-		room := Divide(c.total*mib, 0).Room()
+	}{{"256MiB", 256, 47}, {"512MiB", 512, 52}, {"1GiB", 1 << 10, 66}, {"3GiB", 3 << 10, 72}, {"8GiB", 8 << 10, 81}, {"32GiB", 32 << 10, 86}} {
+		room := Divide(c.total*mib, 0).UsualRoom(1016)
 		share := 100 * room / (c.total * mib)
 		row := fmt.Sprintf("| %s | %d MiB | %d %% | %d |", c.name, room/mib, share, room/1080/1000*1000)
 		if share < c.least || !strings.Contains(text, row) {
@@ -99,5 +99,23 @@ func TestAWitnessHasNoRoomForRecords(t *testing.T) {
 	witness := node.ForWitness()
 	if witness.Room() != 0 || witness.LogIndex <= node.LogIndex || witness.HeapLimit(0) > node.Ceiling() {
 		t.Errorf("a witness has %+v, and a data node %+v", witness, node)
+	}
+}
+
+// TestNoSizeHoldsLessThanInRelease14, neither of records, nor of connections beside a full cache.
+func TestNoSizeHoldsLessThanInRelease14(t *testing.T) {
+	t.Parallel()
+	for total := int64(64 * mib); total < 1<<40; total += total / 16 {
+		s := Divide(total, 0)
+		released := max(total-s.Clients-s.Snapshots-min(total/8*3, 160*mib+total/16), total/8)
+		if s.Records < released {
+			t.Errorf("%d MiB: %d bytes for records, want %d or more", total/mib, s.Records, released)
+		}
+		ceiling := max(total-total/32-96*mib, total/2)
+		full := RecordUse{Held: s.Records, Groups: []GroupUse{{Committed: s.Records}}}
+		toOpen, _ := s.ForConnections(full)
+		if want := max(ceiling-released-s.Clients, 8*mib) / 2; toOpen < want-8 {
+			t.Errorf("%d MiB: %d bytes for more connections, want %d", total/mib, toOpen, want)
+		}
 	}
 }

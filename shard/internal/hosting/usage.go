@@ -8,8 +8,8 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// This file keeps loans in step with fast writers. It watches the groups that this node leads: at each tick, after many written bytes,
-// and after a change of the map. See docs/decisions/0096-memory-of-nodes.md.
+// This file keeps loans and the bonus in step with fast writers. It watches the groups that this node leads: at each tick, after many
+// written bytes, and after a change of the map. See docs/decisions/0096-memory-of-nodes.md.
 
 const (
 	// usagePause is the least time between two checks.
@@ -17,18 +17,21 @@ const (
 	// The meta leader hears of a change by one in usageStep bytes of a limit. Without loans, one in usageFloor bytes must be used.
 	usageStep  = 32
 	usageFloor = 8
+	// It also hears when the allocator's overhead grows by one in overheadStep bytes of a limit.
+	overheadStep = 128
 )
 
 // reportedUsage is what a group held when the meta leader last heard of it. Only WatchUsage uses it.
 type reportedUsage struct {
 	applied  uint64 // the index at the last check
 	bytes    int64
+	overhead int64 // the memory that the records hold beyond their bytes
 	prefixes map[string]int64
 }
 
-// CheckUsageSoon wakes WatchUsage, if groups lend. It does not block.
+// CheckUsageSoon wakes WatchUsage, if groups lend or have a bonus. It does not block.
 func (mg *Manager) CheckUsageSoon() {
-	if mg.Map().Lends() {
+	if m := mg.Map(); m.Bonus > 0 || m.Lends() {
 		mg.usageDue.Send()
 	}
 }
@@ -61,7 +64,7 @@ func (mg *Manager) WatchUsage() {
 	}
 }
 
-// noteUsage reports whether the group's usage has changed enough to matter for loans.
+// noteUsage reports whether the group's usage has changed enough to matter for loans or the bonus.
 func (r *Replica) noteUsage(m *placement.Map) (changed bool) {
 	fsm := r.Group.FSM
 	now := reportedUsage{applied: fsm.Applied()}
@@ -76,7 +79,10 @@ func (r *Replica) noteUsage(m *placement.Map) (changed bool) {
 	}
 	stats := fsm.Stats()
 	now.bytes = stats.Bytes + stats.Staged
-	changed = m.Settings.Automatic && differs(r.reported.bytes, now.bytes, stats.Settings.MaxBytes)
+	now.overhead = max(stats.MemoryHeld-stats.Bytes, 0)
+	limit := stats.Settings.MaxBytes
+	wastesMore := m.Bonus > 0 && now.overhead-r.reported.overhead > limit/overheadStep
+	changed = m.Settings.Automatic && (wastesMore || differs(r.reported.bytes, now.bytes, limit))
 	now.prefixes = map[string]int64{}
 	for _, s := range fsm.Rules().Rules {
 		if s.DividesQuota() {
@@ -87,6 +93,7 @@ func (r *Replica) noteUsage(m *placement.Map) (changed bool) {
 	if changed {
 		r.reported = now
 	}
+	r.reported.overhead = min(r.reported.overhead, now.overhead)
 	return changed
 }
 
