@@ -80,6 +80,10 @@ type RuleReport struct {
 	// Loans has the borrowed part of each quota that has one, by prefix. Kept has the bytes of these prefixes that are never evicted.
 	Loans map[string]int64 `codec:"loans,omitempty"`
 	Kept  map[string]int64 `codec:"kept,omitempty"`
+	// Dictionaries has the scopes whose new values get a dictionary. Learning has those for which a leader has its sample, and is about to
+	// have one. A scope is the prefix of a rule, or else of a database.
+	Dictionaries []string `codec:"dictionaries,omitempty" json:"-"`
+	Learning     []string `codec:"learning,omitempty" json:"-"`
 	// Forecast is a leader's part of "ringraft forecast", in an internal format.
 	Forecast []byte `codec:"forecast,omitempty" json:"-"`
 }

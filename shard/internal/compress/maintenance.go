@@ -83,6 +83,7 @@ func (c *Compressor) startLearningLocked(s *scope) {
 	started := c.group.Background.Start(func() {
 		values := taken.values(c.group)
 		learned, ratio := compressed.Learn(name, values, current)
+		c.announce(s, learned)
 		end()
 		c.endSample(s, taken, len(values), ratio)
 		if learned != nil {
@@ -94,13 +95,18 @@ func (c *Compressor) startLearningLocked(s *scope) {
 	}
 }
 
-// endSample counts no attempt if most writes of the sample have left no value. Then the next sample begins at once.
+// endSample counts no attempt if most writes of the sample have left no value. The next ticks read it again, because one write can fill a
+// sample before it is queued. After those, the next sample begins at once.
 func (c *Compressor) endSample(s *scope, ended *sample, values int, ratio float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	missing := values < len(ended.keys)/leastFoundShare
 	switch {
 	case s.sample != ended:
-	case values < len(ended.keys)/leastFoundShare:
+	case missing && ended.rereads < mostRereads:
+		ended.rereads++
+		ended.taken = false
+	case missing:
 		s.sample = nil
 	default:
 		s.endAttempt(time.Now(), ratio)

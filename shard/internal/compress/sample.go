@@ -19,6 +19,8 @@ const (
 	sampleTime  = 10 * time.Minute
 	// A sample counts if one in leastFoundShare of its keys has a value.
 	leastFoundShare = 8
+	// mostRereads is how often a sample that does not count is read again.
+	mostRereads = 8
 	// readTime bounds the waiting for the values of a sample.
 	readTime = 2 * time.Second
 )
@@ -29,6 +31,8 @@ type sample struct {
 	keys  map[string]struct{}
 	bytes int
 	taken bool // for learning. Nobody changes it then
+
+	rereads int
 }
 
 func newSample(now time.Time) *sample { return &sample{begun: now, keys: map[string]struct{}{}} }

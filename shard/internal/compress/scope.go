@@ -38,6 +38,7 @@ type scope struct {
 
 	attempted time.Time // zero: never, or the dictionary has ended since
 	pause     time.Duration
+	announced time.Time // when a dictionary was learned that is not in use yet
 }
 
 // use makes d the dictionary of the next values.
