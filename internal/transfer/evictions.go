@@ -56,16 +56,21 @@ func (e *Evictions) ListIn(file *KeyFile) { e.names.setFile(file) }
 // IgnoreOtherQuotas leaves out the keys under quotas of other databases than db. A cache at its quota evicts all the time, whatever is
 // loaded beside it. Call it before the load.
 func (e *Evictions) IgnoreOtherQuotas(ctx context.Context, db int) error {
+	return e.IgnoreQuotas(ctx, func(prefix string) bool {
+		of, _ := database.Split([]byte(prefix))
+		return of != db
+	})
+}
+
+// IgnoreQuotas is IgnoreOtherQuotas for the quotas whose prefixes isOther accepts.
+func (e *Evictions) IgnoreQuotas(ctx context.Context, isOther func(prefix string) bool) error {
 	nodes, err := e.status(ctx)
 	if err != nil {
 		return err
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.ignores = func(r rule.Rule) bool {
-		of, _ := database.Split([]byte(r.Prefix))
-		return of != db && r.MaxBytes != 0
-	}
+	e.ignores = func(r rule.Rule) bool { return r.MaxBytes != 0 && isOther(r.Prefix) }
 	e.names.ignores = func(key []byte) bool {
 		i := rulematch.Find(key, e.placed.Rules)
 		return database.IsMigrationKey(key) || i != rulematch.None && e.ignores(e.placed.Rules[i])

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -17,18 +18,37 @@ type Source func(visit func(Key) error) error
 type Inventory struct {
 	*Demand
 	builder Builder
+	savings *Savings
 }
 
 // NewInventory returns an empty one.
 func NewInventory(placed placement.Map) *Inventory {
-	return &Inventory{Demand: NewDemand(placed), builder: newBuilder(placed.Limits())}
+	return &Inventory{Demand: NewDemand(placed), builder: newBuilder(placed.Limits()), savings: NewSavings(placed)}
 }
 
-// AddKey counts a key, and returns its logical bytes.
+// AddKey counts a key, and returns its logical bytes without compression.
 func (inv *Inventory) AddKey(k Key) int64 {
+	name := k.Name()
 	bytes := inv.builder.Cost(k)
-	inv.Add(k.Name(), bytes)
+	inv.Add(name, bytes)
+	inv.savings.Add(name, inv.flatValue(k), 0)
 	return bytes
+}
+
+// Finish takes off what compression saves. Call it once, between the last key and the first check.
+func (inv *Inventory) Finish() { inv.savings.Deduct(inv.Demand) }
+
+// flatValue returns nil unless k is a string that is stored in one piece.
+func (inv *Inventory) flatValue(k Key) []byte {
+	if k.Type != rdb.String || inv.builder.getsPages(k) {
+		return nil
+	}
+	return k.Value
+}
+
+// cost returns about how many bytes of a key a finished inventory has.
+func (inv *Inventory) cost(k Key) int64 {
+	return inv.builder.Cost(k) - inv.savings.of(k.Name(), inv.flatValue(k))
 }
 
 // CheckMerge returns a shortage if the counted keys do not fit beside those of the cluster. source has the keys that the load
@@ -42,6 +62,7 @@ func (inv *Inventory) CheckMerge(ctx context.Context, c *client.Client, source S
 	if err != nil {
 		return err
 	}
+	inv.savings.DeductForDictionaries(inv.Demand, used)
 	if inv.Check(used, false) == nil {
 		return nil
 	}
@@ -85,7 +106,7 @@ func (o *overwrites) subtract(ctx context.Context, k Key) error {
 		bytes = 0
 	}
 	if repeated || len(o.earlier) < rememberedKeys {
-		o.earlier[id] = bytes + o.inventory.builder.Cost(k)
+		o.earlier[id] = bytes + o.inventory.cost(k)
 	}
 	if repeated || k.From > 0 {
 		return nil
@@ -131,7 +152,7 @@ func storedSizes(ctx context.Context, c *client.Client, keys [][]byte) ([]int64,
 			return nil, err
 		}
 		if stat.Found {
-			sizes[i] = lru.Cost(len(keys[i]), 0) + stat.Number
+			sizes[i] = lru.Cost(len(keys[i]), 0) + op.Stat{}.StoredBytes(&stat)
 		}
 	}
 	return sizes, nil

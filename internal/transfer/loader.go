@@ -38,6 +38,8 @@ type LoaderConfig struct {
 	Map     placement.Map
 	// Patience is how long a batch is tried while its group is unavailable.
 	Patience time.Duration
+	// Status returns that of all nodes. With it, the loader waits while a leader learns the dictionary for compression.
+	Status func(context.Context) ([]op.NodeStatus, error)
 	// WallNow returns the cluster's wall time in ms. Nil is this machine's.
 	WallNow func() int64
 	// Images lets the loader build the pages of collections, which saves the nodes that work. See [TakesImages].
@@ -74,6 +76,7 @@ type Loader struct {
 	encoder   encoder
 	sender    sender
 	evictions *Evictions // may be nil
+	warmup    *warmup    // may be nil
 	lanes     map[Lane]*lane
 	writes    int // of a full batch
 	bytes     int // in all lanes
@@ -108,6 +111,7 @@ type lane struct {
 func NewLoader(cfg LoaderConfig) *Loader {
 	l := &Loader{placed: cfg.Map, lanes: map[Lane]*lane{}, writes: batchWrites, evictions: cfg.Evictions}
 	l.sender = sender{cluster: cfg.Cluster, patience: cfg.Patience}
+	l.warmup = newWarmup(&l.placed, cfg.Status)
 	if !compat.At(cfg.Map.FeatureLevel).LargeTransactions {
 		l.writes = op.MaxTxnOps / 4 // a write can name a key three times
 	}
@@ -194,7 +198,7 @@ func (l *Loader) send(ctx context.Context, lane *lane) error {
 	lane.bytes = 0
 	lane.outcome = outcome
 	go func() {
-		err := lane.committer.commit(ctx, batch)
+		err := sendInParts(ctx, l.warmup, batch, write.firstOp, func(part []write) error { return lane.committer.commit(ctx, part) })
 		if err == nil && l.evictions != nil {
 			l.evictions.collect(ctx, lane.group)
 		}

@@ -16,7 +16,7 @@ import (
 // This file has the loader's way for batches that the caller has put together. Programs use their keys meanwhile, so it differs from
 // Add in three points:
 //
-//   - A batch may span groups. It is divided only if it finds no room.
+//   - A batch may span groups. It is divided only if it finds no room, or at a string that must wait for a dictionary.
 //   - No batch is applied twice, since that could overwrite a later write.
 //   - The lock of a Redis client stays.
 
@@ -46,7 +46,7 @@ func (l *Loader) Commit(ctx context.Context, batches []Prepared, outcome Outcome
 	if err := l.Flush(ctx); err != nil {
 		return err
 	}
-	c := &preparedCommitter{sender: l.sender, evictions: l.evictions, outcome: outcome}
+	c := &preparedCommitter{sender: l.sender, evictions: l.evictions, warmup: l.warmup, outcome: outcome}
 	c.sender.atMostOnce = true
 	room := semaphore.NewWeighted(loaderBytes)
 	commits, healthy := errgroup.WithContext(ctx)
@@ -76,6 +76,7 @@ func (b Prepared) bytesInFlight() int64 {
 type preparedCommitter struct {
 	sender    sender
 	evictions *Evictions // may be nil
+	warmup    *warmup    // may be nil
 	outcome   Outcome
 
 	uploading sync.Mutex // nodes hold pieces beyond their limit, so only one key has some at a time
@@ -92,7 +93,8 @@ func (c *preparedCommitter) commit(ctx context.Context, b Prepared) error {
 	if b.Piece != nil {
 		return c.commitInPieces(ctx, ops[0].(op.Replace), b)
 	}
-	return c.transact(ctx, ops, b.Bytes)
+	itself := func(o op.Op) op.Op { return o }
+	return sendInParts(ctx, c.warmup, ops, itself, func(part []op.Op) error { return c.transact(ctx, part, b.Bytes) })
 }
 
 // transact halves a transaction that finds no room. Over several groups, it needs room for the old and the new contents at once.

@@ -87,6 +87,13 @@ func (d *Demand) AddSpare(bytes int64) {
 // OfGroup returns the bytes for a group.
 func (d *Demand) OfGroup(group uint64) int64 { return d.bytes[share{group, rulematch.None}] }
 
+// RaisesRule reports whether some group gets more bytes under the rule with a prefix.
+func (d *Demand) RaisesRule(prefix string) bool {
+	i, known := slices.BinarySearchFunc(d.placed.Rules, prefix, rule.ComparePrefix)
+	grows := func(g placement.Group) bool { return d.bytes[share{g.ID, i}] > 0 }
+	return known && slices.ContainsFunc(d.placed.Groups, grows)
+}
+
 // Usage has the status of each group's most current replica. Nil stands for an empty cluster.
 type Usage map[uint64]op.ReplicaStatus
 

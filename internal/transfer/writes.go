@@ -32,6 +32,8 @@ type write struct {
 	tagged    bool  // it is the last one of its Add
 }
 
+func (w write) firstOp() op.Op { return w.ops[0] }
+
 // encoder makes the writes for one cluster.
 type encoder struct {
 	limits     op.Limits

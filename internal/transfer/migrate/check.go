@@ -182,6 +182,7 @@ func (c *checker) checkTarget(ctx context.Context) error {
 		c.note("the cluster's memory, rules and settings were not checked; --cluster does that")
 		return nil
 	}
+	c.inventory.Finish()
 	if err := c.inventory.Check(nil, false); err != nil {
 		c.problem("%v", err)
 	}

@@ -20,9 +20,10 @@ func (c *Cluster) newInventory() *inventory {
 	return &inventory{Inventory: transfer.NewInventory(c.placed), cluster: c}
 }
 
-// addAll stops at the first part that the cluster would refuse.
+// addAll finishes the inventory. It stops at the first part that the cluster would refuse.
 func (inv *inventory) addAll(ctx context.Context, parts dataset) error {
 	limits := inv.cluster.placed.Limits()
+	defer inv.Finish()
 	return parts(func(p *rdb.Part) error {
 		if p.Type == rdb.Library {
 			inv.libraries = append(inv.libraries, string(p.Value))

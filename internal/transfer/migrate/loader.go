@@ -31,6 +31,7 @@ type loader struct {
 func (j *journal) newLoader(ctx context.Context) (*loader, error) {
 	c := j.cluster
 	cfg := transfer.LoaderConfig{Cluster: c.client, Map: c.placed, Patience: patience, WallNow: c.now, Images: transfer.TakesImages(ctx, c.client)}
+	cfg.Status = c.status
 	if c.evicts { // a fence could be evicted
 		cfg.Evictions = c.evictions
 	} else if !j.alone {

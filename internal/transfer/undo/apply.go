@@ -24,21 +24,28 @@ func (p *Plan) Apply(ctx context.Context, progress func(keys int)) (Counts, erro
 	done := &tally{progress: orSilent(progress)}
 	done.counts = Counts{Unchanged: p.Unchanged, Expired: p.Expired, Kept: p.Kept, Locks: p.Locks, Native: p.Native}
 	write := p.write
-	if p.mayEvict {
-		write = p.writeEvicting
+	if p.mayEvict || p.estimated {
+		write = p.writeWatching
 	}
-	err := write(ctx, transfer.LoaderConfig{Cluster: p.client, Map: p.placed, Patience: patience}, done)
+	err := write(ctx, transfer.LoaderConfig{Cluster: p.client, Map: p.placed, Status: p.client.Status, Patience: patience}, done)
 	p.Spared = done.spared
 	return done.counts, err
 }
 
-func (p *Plan) writeEvicting(ctx context.Context, cfg transfer.LoaderConfig, done *tally) error {
+// writeWatching is write for a plan that may cause evictions. They are an error unless the scope allows them.
+func (p *Plan) writeWatching(ctx context.Context, cfg transfer.LoaderConfig, done *tally) error {
 	nodes, err := p.client.Status(ctx)
 	if err != nil {
 		return fmt.Errorf("looking for evictions: %w", err)
 	}
 	cfg.Evictions = transfer.WatchEvictions(p.client, p.placed, nodes, p.client.Status)
 	cfg.Evictions.ListIn(p.evictedKeys)
+	if !p.mayEvict {
+		err = cfg.Evictions.IgnoreQuotas(ctx, func(prefix string) bool { return !p.budget.raisesRule(prefix) })
+	}
+	if err != nil {
+		return fmt.Errorf("looking for evictions: %w", err)
+	}
 	if err := p.write(ctx, cfg, done); err != nil {
 		p.Evicted = cfg.Evictions.CountAfterFailure(ctx)
 		return err
@@ -46,6 +53,9 @@ func (p *Plan) writeEvicting(ctx context.Context, cfg transfer.LoaderConfig, don
 	p.Evicted, err = cfg.Evictions.Count(ctx, 0)
 	if err != nil {
 		return fmt.Errorf("looking for evictions: %w", err)
+	}
+	if p.Evicted != nil && !p.mayEvict {
+		return fmt.Errorf("%w; the values may have shrunk less than expected, so %s, or allow evictions with --may-evict", p.Evicted, transfer.RoomAdvice(p.placed))
 	}
 	return nil
 }

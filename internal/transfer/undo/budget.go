@@ -27,11 +27,12 @@ const (
 type budget struct {
 	placed       placement.Map
 	added, freed [numPhases]*transfer.Demand
+	savings      *transfer.Savings // of the strings in the phase values
 	mayEvict     bool
 }
 
 func newBudget(placed placement.Map, mayEvict bool) *budget {
-	b := &budget{placed: placed, mayEvict: mayEvict}
+	b := &budget{placed: placed, mayEvict: mayEvict, savings: transfer.NewSavings(placed)}
 	empty := transfer.NewDemand(placed)
 	for when := range numPhases {
 		b.added[when] = empty.Empty()
@@ -67,11 +68,16 @@ func (b *budget) peak() *transfer.Demand {
 func (b *budget) check(ctx context.Context, c *client.Client) error {
 	patience, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
-	peak := b.peak()
+	b.savings.Deduct(b.added[values])
+	var peak *transfer.Demand
 	for {
 		used, shrinking, err := b.readUsage(ctx, c)
 		if err != nil {
 			return fmt.Errorf("checking for room: %w", err)
+		}
+		if peak == nil {
+			b.savings.DeductForDictionaries(b.added[values], used)
+			peak = b.peak()
 		}
 		awaitsRoom := func(s *transfer.Shortage) bool { return shrinking[s.Group] }
 		if !slices.ContainsFunc(peak.Shortages(used), awaitsRoom) || patience.Err() != nil {
@@ -79,6 +85,11 @@ func (b *budget) check(ctx context.Context, c *client.Client) error {
 		}
 		tasks.Pause(patience, sweepInterval)
 	}
+}
+
+// raisesRule reports whether a phase adds bytes under the rule with a prefix.
+func (b *budget) raisesRule(prefix string) bool {
+	return slices.ContainsFunc(b.added[:], func(d *transfer.Demand) bool { return d.RaisesRule(prefix) })
 }
 
 func refusal(err error) error {

@@ -49,11 +49,13 @@ type Plan struct {
 
 	// Apply sets these two.
 	Spared  transfer.Names    // the keys that it has not written, since programs have created or locked them after the plan
-	Evicted *transfer.Evicted // nil unless Scope.MayEvict has let the cluster evict keys
+	Evicted *transfer.Evicted // nil unless Scope.MayEvict has let the cluster evict keys, or Apply fails for that
 
 	client      *client.Client
 	placed      placement.Map
 	mayEvict    bool
+	budget      *budget
+	estimated   bool // the budget relies on compression
 	evictedKeys *transfer.KeyFile
 	schedule    *schedule
 }
@@ -89,8 +91,9 @@ func NewPlan(ctx context.Context, c *client.Client, scope Scope, past Past, at i
 	}
 	plan.placed = placed
 	plan.mayEvict = scope.MayEvict
+	plan.budget = newBudget(placed, scope.MayEvict)
 	p := planner{
-		plan: plan, scope: scope, placed: placed, at: at, budget: newBudget(placed, scope.MayEvict),
+		plan: plan, scope: scope, placed: placed, at: at, budget: plan.budget,
 		progress: orSilent(options.Progress), guard: options.Guard, released: releasedKeys{source: options.Releases, scope: scope},
 	}
 	if err := p.run(ctx, past); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/headroom"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
+	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -29,7 +30,8 @@ type planner struct {
 
 	live    *survey
 	visited [op.Slots]bool
-	now     int64 // the cluster's time after the survey
+	now     int64          // the cluster's time after the survey
+	stored  map[string]int // the lengths of the compressed strings in the past's present slot, by key
 }
 
 func (p *planner) run(ctx context.Context, past Past) error {
@@ -108,7 +110,18 @@ func (p *planner) visit(ctx context.Context, slot uint16, records []op.Adopted) 
 	}
 	p.visited[slot] = true
 	p.progress(len(past.Keys))
+	p.stored = storedLengths(records)
 	return p.compareSlot(slot, past)
+}
+
+func storedLengths(records []op.Adopted) map[string]int {
+	lengths := map[string]int{}
+	for i := range records {
+		if rec := &records[i]; rec.Stored != nil {
+			lengths[string(rec.Key)] = len(rec.Stored)
+		}
+	}
+	return lengths
 }
 
 func (p *planner) countNative(records []op.Adopted) {
@@ -237,8 +250,17 @@ func (p *planner) planWrite(c *comparison, ifAbsent bool) error {
 	}
 	o.Key = c.target
 	growth := c.wanted.Bytes - c.live.Bytes
+	compresses := !c.rec.Tree && p.budget.savings.Compresses(c.target, c.rec.Value)
+	stored := p.stored[string(c.key)]
+	if compresses && stored > 0 { // it will probably shrink as it did then
+		growth -= lru.Cost(len(c.target), len(c.rec.Value)) - lru.Cost(len(c.target), stored)
+	}
 	when := p.plan.schedule.addWrite(o, op.TypeOf(c.rec), growth)
 	p.budget.add(c.target, when, growth)
+	if compresses && when == values {
+		p.budget.savings.Add(c.target, c.rec.Value, stored)
+	}
+	p.plan.estimated = p.plan.estimated || compresses
 	return nil
 }
 
