@@ -21,6 +21,8 @@ type replay struct {
 	state  *raftfsm.FSM
 	index  uint64 // it shows the log up to here. Not every index has a command
 
+	damage error // of a value that could not be read
+
 	entries, digests int64 // applied and compared
 }
 
@@ -47,6 +49,7 @@ func (r *Reader) newWatchedReplay(ctx context.Context, base Base, feedBytes int,
 	}
 	p := &replay{reader: r, index: base.Index}
 	config := raftfsm.Config{Group: fmt.Sprint(base.Group), Hash: clusterid.Hash(r.Cluster), FeedBytes: feedBytes, OnPage: onPage}
+	config.OnCorrupt = func(err error) { p.damage = err }
 	if r.Guard != nil {
 		p.arena = r.Guard.NewArena()
 		config.Memory = p.arena

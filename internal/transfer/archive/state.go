@@ -46,18 +46,22 @@ func (p *replay) selectSlot(slot uint16, wanted func(key []byte) bool) ([]op.Ado
 	isPage := func(r op.Adopted) bool { return op.KindOf(r.Key) == op.PageKind }
 	owners := map[uint64]bool{}
 	count := 0
+	decoded := 0 // bytes of compressed strings
 	p.state.EachRecord(slot, func(r op.Adopted) {
 		if isPage(r) || !wanted(r.Key) {
 			return
 		}
 		count++
+		if r.Stored != nil {
+			decoded += len(r.Value)
+		}
 		id, paged := op.PagedID(r.Value)
 		if paged && (r.Tree || op.KindOf(r.Key) == op.GhostKind) {
 			owners[id] = true
 		}
 	})
-	if count == 0 {
-		return nil, nil
+	if count == 0 || p.damage != nil { // an undo would delete the keys behind a damaged one
+		return nil, p.damage
 	}
 	isWantedPage := func(r op.Adopted) bool { return isPage(r) && owners[op.PageOwner(r.Key)] }
 	if len(owners) > 0 {
@@ -67,7 +71,7 @@ func (p *replay) selectSlot(slot uint16, wanted func(key []byte) bool) ([]op.Ado
 			}
 		})
 	}
-	if err := p.reader.Guard.Reserve(int64(count) * recordBytes); err != nil {
+	if err := p.reader.Guard.Reserve(int64(count)*recordBytes + int64(decoded)); err != nil {
 		return nil, fmt.Errorf("slot %d has %d keys and pages to compare: %w", slot, count, err)
 	}
 	records := make([]op.Adopted, 0, count)

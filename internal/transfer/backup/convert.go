@@ -24,14 +24,20 @@ type Records interface {
 
 // EachSlot implements [Records].
 func (r *Reader) EachSlot(visit func(slot uint16, records []op.Adopted) error) error {
-	return r.Each(visit, nil)
+	return r.Each(func(slot uint16, records []op.Adopted) error {
+		for i := range records {
+			records[i] = r.form(records[i])
+		}
+		return visit(slot, records)
+	}, nil)
 }
 
 // Conversion has the records of a backup for another hash.
 type Conversion struct {
-	Slots    []int64 // logical bytes of each
-	Records  int
-	Stranded Stranded
+	Slots       []int64 // logical bytes of each, as they were stored
+	Compression Compression
+	Records     int
+	Stranded    Stranded
 
 	spool       slotSpool
 	lastID      uint64 // of a collection
@@ -48,8 +54,9 @@ func (r *Reader) Convert(hash op.Hash, scratch Scratch) (*Conversion, error) {
 		c.Records += len(converted)
 		for _, rec := range converted {
 			slot := hash.SlotOf(rec.Key)
-			c.Slots[slot] += lru.Cost(len(rec.Key), len(rec.Value))
-			c.spool.add(slot, rec)
+			c.Slots[slot] += lru.Cost(len(rec.Key), len(rec.AsStored().Value))
+			c.Compression.add(slot, &rec)
+			c.spool.add(slot, r.form(rec))
 		}
 		return c.spool.err
 	}, func(_ uint64, group raftfsm.Contents) {

@@ -12,19 +12,23 @@ import (
 // chunkBytes is how much of a slot is buffered. All slots together take about 32 MiB.
 const chunkBytes = 8 << 10
 
+// The head of a record has its length, and one more than the number of its dictionary or 0. Each has four bytes.
+const headBytes = 8
+
 // Scratch is an empty temporary file.
 type Scratch interface {
 	io.ReaderAt
 	io.WriterAt
 }
 
-// slotSpool collects records by slot in a file. Each is stored as a length of four bytes and an op.Adopt.
+// slotSpool collects records by slot in a file. Each is stored as a head and an op.Adopt.
 type slotSpool struct {
-	file     Scratch
-	size     int64
-	chunks   [op.Slots][]extent
-	buffered [op.Slots][]byte
-	err      error // of the first write that failed
+	file         Scratch
+	size         int64
+	chunks       [op.Slots][]extent
+	buffered     [op.Slots][]byte
+	dictionaries Dictionaries
+	err          error // of the first write that failed
 }
 
 type extent struct{ offset, size int64 }
@@ -36,8 +40,12 @@ func (s *slotSpool) add(slot uint16, rec op.Adopted) {
 		return
 	}
 	start := len(s.buffered[slot])
-	b := op.Append(append(s.buffered[slot], 0, 0, 0, 0), op.Adopt{Records: []op.Adopted{rec}})
-	binary.BigEndian.PutUint32(b[start:], uint32(len(b)-start-4))
+	b := append(s.buffered[slot], make([]byte, headBytes)...)
+	b = op.Append(b, op.Adopt{Records: []op.Adopted{rec}})
+	binary.BigEndian.PutUint32(b[start:], uint32(len(b)-start-headBytes))
+	if rec.Dictionary != nil {
+		binary.BigEndian.PutUint32(b[start+4:], uint32(s.dictionaries.Number(rec.Dictionary)+1))
+	}
 	s.buffered[slot] = b
 	if len(b) < chunkBytes {
 		return
@@ -56,21 +64,25 @@ func (s *slotSpool) read(slot uint16) (records []op.Adopted, err error) {
 		if _, err := s.file.ReadAt(chunk, at.offset); err != nil {
 			return nil, fmt.Errorf("reading the converted records: %w", err)
 		}
-		records, err = appendDecoded(records, chunk)
+		records, err = s.appendDecoded(records, chunk)
 		if err != nil {
 			return nil, err
 		}
 	}
-	return appendDecoded(records, s.buffered[slot])
+	return s.appendDecoded(records, s.buffered[slot])
 }
 
-func appendDecoded(records []op.Adopted, chunk []byte) ([]op.Adopted, error) {
-	for len(chunk) >= 4 {
-		end := min(4+int64(binary.BigEndian.Uint32(chunk)), int64(len(chunk)))
-		decoded, err := op.Decode(chunk[4:end])
+func (s *slotSpool) appendDecoded(records []op.Adopted, chunk []byte) ([]op.Adopted, error) {
+	for len(chunk) >= headBytes {
+		end := min(headBytes+int64(binary.BigEndian.Uint32(chunk)), int64(len(chunk)))
+		dictionary := int64(binary.BigEndian.Uint32(chunk[4:]))
+		decoded, err := op.Decode(chunk[headBytes:end])
 		adopt, ok := decoded.(op.Adopt)
-		if err != nil || !ok {
+		if err != nil || !ok || len(adopt.Records) != 1 || dictionary > int64(len(s.dictionaries.all)) {
 			return nil, errors.Join(errScratchChanged, err)
+		}
+		if dictionary > 0 {
+			adopt.Records[0].Dictionary = s.dictionaries.all[dictionary-1]
 		}
 		records = append(records, adopt.Records...)
 		chunk = chunk[end:]

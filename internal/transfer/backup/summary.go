@@ -20,8 +20,9 @@ type Summary struct {
 
 	Hash         op.Hash
 	Sizes        []GroupSize
-	Slots        []int64 // logical bytes of each
-	LongestValue int64   // bytes of a string, or of a page of elements
+	Slots        []int64 // logical bytes of each, as they were stored
+	Compression  Compression
+	LongestValue int64 // bytes of a string, or of a page of elements
 
 	corrections map[uint64]int64 // by group, see Correction
 }
@@ -62,8 +63,9 @@ func (r *Reader) Summarize() (Summary, error) {
 	return s, damaged(err)
 }
 
-func (s *Summary) measureValues(_ uint16, records []op.Adopted) error {
+func (s *Summary) measureValues(slot uint16, records []op.Adopted) error {
 	for _, r := range records {
+		s.Compression.add(slot, &r)
 		s.LongestValue = max(s.LongestValue, int64(min(r.Length(), op.MaxValueLimit))) // the highest setting allows longer strings
 	}
 	return nil
@@ -78,5 +80,6 @@ func (s *Summary) Demand(m placement.Map) *transfer.Demand {
 	for slot, size := range s.Slots {
 		demand.AddToGroup(uint16(slot), size)
 	}
+	s.Compression.addTo(demand, m)
 	return demand
 }

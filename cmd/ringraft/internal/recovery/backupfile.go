@@ -25,6 +25,8 @@ type backupFile struct {
 	*os.File
 	name  string // for messages
 	shift backup.Shift
+	// compressed is that of a backup.Reader.
+	compressed bool
 
 	// These are nil unless the backup is converted.
 	conversion *backup.Conversion
@@ -52,6 +54,7 @@ func (f *backupFile) newReader() (*backup.Reader, error) {
 		return nil, console.Wrapf(err, "%s", f.name)
 	}
 	r.Shift = f.shift
+	r.Compressed = f.compressed
 	return r, nil
 }
 
