@@ -31,11 +31,14 @@ is safe to share. With an archive, it also shows the age of the newest restore p
 If keys are evicted, it shows the hit rate to expect with more memory.
 In a sharded cluster, it counts forwarded requests and transactions over several groups.
 It also notices pipelines that would be faster without an order over groups.
+Where compression is off, it reads about 8 MiB of values, and says what compression would save.
+That is no use of these keys.
 With ten or more nodes, similar findings share a line, unless you pass --all.
 
 JSON: {"findings":[...],"version","time","status":{...},"nodes":[...],"settings":{...},"events":[...]}
 and "traffic":{"requests","forwarded","cross_group_transactions","ordered_commands"}
 If keys are evicted also: "forecast":{"points":[...],"reason","samples","evicted_age"}
+If compression would help also: "compression":[{"prefix","default","sampled_keys","bytes","gain_bytes"}]
 With an archive also: "archive":{"location","newest","age_ms","warnings":[...]}
 
 Examples:
@@ -57,8 +60,9 @@ type report struct {
 	Events   []placement.Event `json:"events"`
 	Traffic  traffic           `json:"traffic"`
 
-	Archive  *archivehealth.Summary `json:"archive,omitempty"`
-	Forecast *forecast.Curve        `json:"forecast,omitempty"`
+	Archive     *archivehealth.Summary `json:"archive,omitempty"`
+	Forecast    *forecast.Curve        `json:"forecast,omitempty"`
+	Compression []compressionGain      `json:"compression,omitempty"`
 }
 
 func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
@@ -71,6 +75,10 @@ func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	if r.Events, err = cmd.Client.History(ctx, 0); err != nil {
 		cmd.Note("there are no events: %v", err)
 	}
+	r.Compression, err = estimateCompression(ctx, cmd.Client, m, nodes)
+	if err != nil {
+		cmd.Note("no values were sampled for compression: %v", err)
+	}
 	r.diagnose(m)
 	if cmd.JSON {
 		return cmd.PrintJSON(r)
@@ -81,7 +89,7 @@ func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	return cmd.Print(r.text())
 }
 
-// diagnose derives Findings, Traffic, Archive and Forecast from Status and Nodes.
+// diagnose derives Findings, Traffic, Archive and Forecast from Status, Nodes and Compression.
 func (r *report) diagnose(m placement.Map) {
 	r.Findings = slices.Clone(r.Status.Problems)
 	r.Archive = archivehealth.Summarize(r.Nodes)
@@ -90,6 +98,9 @@ func (r *report) diagnose(m placement.Map) {
 	}
 	r.Traffic = newTraffic(m, r.Nodes)
 	r.Findings = slices.Concat(r.Findings, findings(m, r.Nodes), r.Traffic.findings(m), r.Traffic.idleNodes(m, r.Status), smallRanges(r.Nodes))
+	for _, gain := range r.Compression {
+		r.Findings = append(r.Findings, gain.finding())
+	}
 }
 
 func hasEvicted(n op.NodeStatus) bool {
