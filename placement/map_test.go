@@ -248,7 +248,7 @@ func TestFieldNamesOnTheWire(t *testing.T) {
 		value any
 		want  []string
 	}{
-		"map":      {placement.Map{}, []string{"cluster", "epoch", "feature_level", "nodes", "groups", "slots", "settings", "copies,omitempty", "ceiling,omitempty", "wanted,omitempty", "splits_on_demand,omitempty", "divided,omitempty", "deciders,omitempty", "restoring,omitempty", "restored,omitempty", "users,omitempty", "revoked,omitempty", "used,omitempty", "readers,omitempty", "pinned,omitempty", "rules,omitempty", "hash,omitempty", "wall_offset,omitempty", "log_offset,omitempty", "archive,omitempty"}},
+		"map":      {placement.Map{}, []string{"cluster", "epoch", "feature_level", "nodes", "groups", "slots", "settings", "copies,omitempty", "ceiling,omitempty", "bonus,omitempty", "wanted,omitempty", "splits_on_demand,omitempty", "divided,omitempty", "deciders,omitempty", "restoring,omitempty", "restored,omitempty", "users,omitempty", "revoked,omitempty", "used,omitempty", "readers,omitempty", "pinned,omitempty", "rules,omitempty", "hash,omitempty", "wall_offset,omitempty", "log_offset,omitempty", "archive,omitempty"}},
 		"archive":  {placement.Archive{}, []string{"location,omitempty", "keep,omitempty", "max_bytes,omitempty", "recipients,omitempty", "base_after,omitempty", "awaits_restore,omitempty"}},
 		"node":     {placement.Node{}, []string{"id", "incarnation", "native", "peer", "joined,omitempty", "zone,omitempty", "state,omitempty", "room,omitempty", "witness,omitempty", "machine,omitempty"}},
 		"group":    {placement.Group{}, []string{"id", "replicas", "readers,omitempty", "change,omitempty", "parent,omitempty", "since,omitempty", "revived,omitempty", "shares,omitempty", "loans,omitempty", "undivided,omitempty", "cold,omitempty"}},

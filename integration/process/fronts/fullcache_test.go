@@ -18,7 +18,7 @@ func TestAFullNodeTakesAndSendsLongValuesWithinItsMemory(t *testing.T) {
 	c := redisconn.Dial(t, n.RESP)
 	page := strings.Repeat("p", mib)
 	fill := func(prefix string) (last string) {
-		for _, key := range names(prefix, 150) {
+		for _, key := range names(prefix, 205) {
 			last = c.Must(t, "SET", key, page)
 			if last != "+OK\r\n" {
 				break
@@ -35,7 +35,7 @@ func TestAFullNodeTakesAndSendsLongValuesWithinItsMemory(t *testing.T) {
 	fill("old:")
 	want(":0", "EXISTS", "old:0")
 	want(":1", "RPUSH", "list", strings.Repeat(page, 17))
-	want(":2", "EXISTS", "list", "old:149")
+	want(":2", "EXISTS", "list", "old:204")
 	want("+OK", "SET", "draft", strings.Repeat(page, size/mib))
 	want("+OK", "RENAME", "draft", "model") // the copy must not evict its source
 

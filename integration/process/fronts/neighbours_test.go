@@ -21,7 +21,7 @@ type sharedCache struct {
 	neighbour, tenant *redisconn.Conn
 }
 
-const neighbourKeys = 60
+const neighbourKeys = 110
 
 func mebibytes(n int) string { return strings.Repeat("v", n*mib) }
 
@@ -161,7 +161,7 @@ func TestNoQuotaRefusesALongRequestThatStoresNothing(t *testing.T) {
 
 func TestIdleConnectionsUseFreeMemoryUntilKeysNeedIt(t *testing.T) {
 	t.Parallel()
-	const count, always, keys = 3500, 1100, 30
+	const count, always, keys = 3500, 1100, 66
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Max < 2*count {
 		t.Skipf("ulimit -n is %d: %v", files.Max, err)
