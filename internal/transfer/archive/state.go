@@ -43,14 +43,12 @@ const recordBytes = 320
 
 // selectSlot refers to the memory of the state. It counts the records first, so that it can refuse too many.
 func (p *replay) selectSlot(slot uint16, wanted func(key []byte) bool) ([]op.Adopted, error) {
-	isPage := func(r op.Adopted) bool { return op.KindOf(r.Key) == op.PageKind }
+	isPage := func(key []byte) bool { return op.KindOf(key) == op.PageKind }
+	isWantedKey := func(key []byte) bool { return !isPage(key) && wanted(key) }
 	owners := map[uint64]bool{}
 	count := 0
 	decoded := 0 // bytes of compressed strings
-	p.state.EachRecord(slot, func(r op.Adopted) {
-		if isPage(r) || !wanted(r.Key) {
-			return
-		}
+	p.state.SelectRecords(slot, isWantedKey, func(r op.Adopted) {
 		count++
 		if r.Stored != nil {
 			decoded += len(r.Value)
@@ -63,23 +61,16 @@ func (p *replay) selectSlot(slot uint16, wanted func(key []byte) bool) ([]op.Ado
 	if count == 0 || p.damage != nil { // an undo would delete the keys behind a damaged one
 		return nil, p.damage
 	}
-	isWantedPage := func(r op.Adopted) bool { return isPage(r) && owners[op.PageOwner(r.Key)] }
+	isWantedPage := func(key []byte) bool { return isPage(key) && owners[op.PageOwner(key)] }
 	if len(owners) > 0 {
-		p.state.EachRecord(slot, func(r op.Adopted) {
-			if isWantedPage(r) {
-				count++
-			}
-		})
+		p.state.SelectRecords(slot, isWantedPage, func(op.Adopted) { count++ })
 	}
 	if err := p.reader.Guard.Reserve(int64(count)*recordBytes + int64(decoded)); err != nil {
 		return nil, fmt.Errorf("slot %d has %d keys and pages to compare: %w", slot, count, err)
 	}
 	records := make([]op.Adopted, 0, count)
-	p.state.EachRecord(slot, func(r op.Adopted) {
-		if isWantedPage(r) || !isPage(r) && wanted(r.Key) {
-			records = append(records, r)
-		}
-	})
+	isWanted := func(key []byte) bool { return isWantedPage(key) || isWantedKey(key) }
+	p.state.SelectRecords(slot, isWanted, func(r op.Adopted) { records = append(records, r) })
 	slices.SortFunc(records, func(a, b op.Adopted) int { return cmp.Compare(a.Version, b.Version) })
 	return records, nil
 }

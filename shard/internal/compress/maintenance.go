@@ -121,7 +121,7 @@ func (c *Compressor) store(d *compressed.Dictionary, ratio float64) {
 		switch {
 		case res.Err == nil:
 			log.Info("dictionary learned", "ratio", math.Round(10*ratio)/10)
-		case res.Err.Kind == op.KindOutOfMemory:
+		case res.Err.Is(op.ErrOutOfMemory):
 			log.Warn("a new dictionary does not fit, so values shrink less; compress fewer rules, or add memory")
 		}
 	}))
