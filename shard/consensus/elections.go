@@ -262,7 +262,7 @@ func (e *elections) elect(node string, due []candidacy) {
 			if !e.await(node, c) || r.Term() != term {
 				return
 			}
-			if e.termOfEarlier(node, c, r) <= term && r.Term() == term {
+			if !e.hasRival(node, c, r, term) && r.Term() == term {
 				e.becomeCandidate(node, r)
 			}
 		})
@@ -290,15 +290,28 @@ func (e *elections) await(node string, c candidacy) bool {
 	}
 }
 
-// termOfEarlier asks the voters whose turn came before this node's, and returns their highest term. A candidate answers only when it has
-// stored its vote. So a slow disk does not bring a second candidate into the same term.
-func (e *elections) termOfEarlier(node string, c candidacy, r *Replica) (highest uint64) {
+// hasRival reports whether another voter has left a term, or may be about to. A candidate answers only when it has stored its vote. So a
+// slow disk does not bring a second candidate into the same term.
+//
+// Usually, only the voters whose turn came before this node's are asked. If a vote takes longer than a turn, the order is not reliable: a
+// voter that still stores entries has not reported. Then all are asked, and a late answer leaves the election to the next reports.
+func (e *elections) hasRival(node string, c candidacy, r *Replica, term uint64) bool {
+	slow := syncsPerVote*r.store.SyncTime() > candidateDelay
 	e.mu.Lock()
-	earlier, _ := e.rule.earlier(node, c)
+	rivals, _ := e.rule.earlier(node, c)
+	if slow {
+		rivals = e.rule.others(c.group)
+	}
 	e.mu.Unlock()
+	asked := time.Now()
+	return r.highestTermAt(rivals) > term || slow && time.Since(asked) > candidateDelay/2
+}
+
+// highestTermAt asks the voters on some nodes, and leaves out those that fail.
+func (r *Replica) highestTermAt(nodes []string) (highest uint64) {
 	self := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(r.id), Addr: []byte(r.id)}
 	for _, voter := range r.voters() {
-		if !slices.Contains(earlier, nodeOf(voter.ID)) {
+		if !slices.Contains(nodes, nodeOf(voter.ID)) {
 			continue
 		}
 		term, err := probe(r.transport, self, voter.ID, voter.Address)
@@ -328,10 +341,11 @@ func (r *instance) startElection() {
 	}
 }
 
-// mayReplace reports whether this replica follows nobody but leader, and is not voting for another one.
-func (r *instance) mayReplace(leader string) bool {
+// mayReplace reports whether this replica follows nobody but leader, and no election of another one is under way.
+func (r *Replica) mayReplace(leader string) bool {
 	follows := r.leader()
-	return r.raft.State() == raft.Follower && !r.votes.storing.Load() && (follows == leader || follows == "")
+	electing := r.votes.storing.Load() || r.timeouts.awaitsVotes()
+	return r.raft.State() == raft.Follower && !electing && (follows == leader || follows == "")
 }
 
 func (e *elections) followersOf(node string) []*Replica {

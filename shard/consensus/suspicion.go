@@ -141,6 +141,11 @@ func (d *suspicions) left(voters []string) int {
 	return len(slices.DeleteFunc(slices.Clone(voters), d.seesGone))
 }
 
+// others returns the other voters of a group that this node does not see as gone.
+func (d *suspicions) others(group uint64) []string {
+	return slices.DeleteFunc(slices.Clone(d.voters(group)), func(voter string) bool { return voter == d.self || d.seesGone(voter) })
+}
+
 // seesGone reports whether this node sees another node as gone.
 func (d *suspicions) seesGone(node string) bool {
 	about := d.nodes[node]

@@ -15,11 +15,13 @@ import (
 //
 //   - A leader steps down when a majority has been silent for the node's patience. Raft's own check is off.
 //   - A follower whose timer has expired during a pause asks for no pre-votes.
-//   - An election gets time for its syncs, and twice as long after each term without a leader.
+//   - An election gets time for its syncs, and twice as long after each term without a leader. Reports of the old leader's
+//     silence start no other election meanwhile.
 
 const (
-	// electionSyncs is the time for an election, in syncs: two at the candidate, two at the voter, and one to spare.
-	electionSyncs = 5
+	syncsPerVote = 2
+	// electionSyncs is the time for an election, in syncs: a vote at the candidate, one at the voter, and a sync to spare.
+	electionSyncs = 2*syncsPerVote + 1
 	// maxFirstElection bounds the time for the first election, and for a handover, during which the group takes no writes.
 	maxFirstElection = WriteTimeout
 	// maxElection bounds the growth. It suffices for any disk that commits within WriteTimeout.
@@ -41,6 +43,7 @@ type timeouts struct {
 	mu       sync.Mutex
 	started  bool          // Raft runs
 	terms    int           // that the replica has entered since it last knew a leader
+	entered  time.Time     // the last of these terms
 	follower time.Duration // Raft's HeartbeatTimeout
 	election time.Duration // Raft's ElectionTimeout
 	// answers has the last answer of each follower to this leader. Without one, it has the time of the first check.
@@ -81,8 +84,16 @@ func (t *timeouts) enterTerm() {
 	clear(t.answers)
 	if t.started {
 		t.terms++
+		t.entered = time.Now()
 		t.adjustLocked()
 	}
+}
+
+// awaitsVotes reports whether the voters of the present term may still be syncing. A new term would void their votes.
+func (t *timeouts) awaitsVotes() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.terms > 0 && time.Since(t.entered) < electionTimeout(0, t.store.SyncTime(), t.terms)
 }
 
 // check is called at every beat. It does not block.
@@ -107,7 +118,7 @@ func (t *timeouts) adjustLocked() {
 	least := raftTimeout(t.host.cfg.Heartbeat)
 	patient := raftTimeout(t.host.patience.limit())
 	election := electionTimeout(least, t.store.SyncTime(), t.terms)
-	follower := patient
+	follower := max(patient, election) // an earlier timer would bring a rival to the candidate that the reports have chosen
 	switch leader {
 	case "":
 		follower = election

@@ -56,11 +56,7 @@ func TestSimAClusterThatCanCommitCanElect(t *testing.T) {
 					t.Run(fmt.Sprintf("%v, %d nodes, %d writers, %s", sync, nodes, writers, fault), func(t *testing.T) {
 						t.Parallel()
 						simcluster.InFakeTime(t, func(t *testing.T) {
-							c := simcluster.NewUnformed(t, nodes, 1)
-							c.Tune = func(cfg *shard.Config) { cfg.Replicas = nodes }
-							c.Form()
-							time.Sleep(5 * time.Second) // leaders are the preferred ones
-							failOverOnSlowDisks(c, sync, writers, fault)
+							failOverOnSlowDisks(newFullyReplicated(t, nodes), sync, writers, fault)
 						})
 					})
 				}
@@ -69,7 +65,30 @@ func TestSimAClusterThatCanCommitCanElect(t *testing.T) {
 	}
 }
 
-func failOverOnSlowDisks(c *simcluster.Cluster, sync time.Duration, writers int, fault string) {
+// Two candidates can split the votes of a term, but that is rare.
+func TestSimAVoterStartsNoElectionWhileOthersStoreTheirVotes(t *testing.T) {
+	t.Parallel()
+	const failovers, most = 10, 15
+	var elections uint64
+	for range failovers {
+		simcluster.InFakeTime(t, func(t *testing.T) {
+			elections += failOverOnSlowDisks(newFullyReplicated(t, 5), time.Second, 8, "silent")
+		})
+	}
+	if elections > most {
+		t.Errorf("%d failovers took %d elections, want at most %d", failovers, elections, most)
+	}
+}
+
+func newFullyReplicated(t *testing.T, nodes int) *simcluster.Cluster {
+	c := simcluster.NewUnformed(t, nodes, 1)
+	c.Tune = func(cfg *shard.Config) { cfg.Replicas = nodes }
+	c.Form()
+	time.Sleep(5 * time.Second) // leaders are the preferred ones
+	return c
+}
+
+func failOverOnSlowDisks(c *simcluster.Cluster, sync time.Duration, writers int, fault string) (elections uint64) {
 	old := c.Leader(1)
 	survivor := c.Without(old)[0]
 	terms := c.Terms(survivor)
@@ -93,8 +112,9 @@ func failOverOnSlowDisks(c *simcluster.Cluster, sync time.Duration, writers int,
 			c.T.Fatalf("no write within %v: %v; the terms went from %v to %v", limit, err, terms, c.Terms(survivor))
 		}
 		if err == nil {
-			c.T.Logf("the first write after %v and %d elections", time.Since(began), c.Terms(survivor)[1]-terms[1])
-			return
+			elections = c.Terms(survivor)[1] - terms[1]
+			c.T.Logf("the first write after %v and %d elections", time.Since(began), elections)
+			return elections
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
