@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/internal/compresspolicy"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/internal/group"
@@ -18,7 +19,7 @@ const keptBytes = 256 << 10
 type Compressor struct {
 	group  *group.Group
 	node   *Node
-	policy atomic.Pointer[policy]
+	policy atomic.Pointer[compresspolicy.Policy]
 
 	mu       sync.Mutex
 	scopes   map[string]*scope // of a leader, by name
@@ -33,18 +34,18 @@ func New(g *group.Group, node *Node) *Compressor {
 	return &Compressor{group: g, node: node, scopes: map[string]*scope{}, now: time.Now()}
 }
 
-func (c *Compressor) currentPolicy() *policy {
+func (c *Compressor) currentPolicy() *compresspolicy.Policy {
 	m := c.group.Map()
 	p := c.policy.Load()
-	if p == nil || p.source != m {
-		p = newPolicy(m)
+	if p == nil || p.Map != m {
+		p = compresspolicy.New(m)
 		c.policy.Store(p)
 	}
 	return p
 }
 
 // IsOn reports whether the cluster compresses any keys.
-func (c *Compressor) IsOn() bool { return c.currentPolicy().isOn() }
+func (c *Compressor) IsOn() bool { return c.currentPolicy().IsOn() }
 
 // buffer is the memory for one write.
 type buffer struct{ values, command []byte }
@@ -74,8 +75,8 @@ func (c *Compressor) Propose(req *op.Request, propose func(command []byte)) {
 }
 
 // compress returns no bytes if the value stays plain.
-func (c *Compressor) compress(p *policy, b *buffer, key, value []byte) []byte {
-	name, compresses := p.scopeOf(key)
+func (c *Compressor) compress(p *compresspolicy.Policy, b *buffer, key, value []byte) []byte {
+	name, compresses := p.ScopeOf(key)
 	if !compresses {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/internal/compresspolicy"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/group"
@@ -17,7 +18,7 @@ func (c *Compressor) Maintain() {
 	p := c.currentPolicy()
 	stored := c.group.FSM.Dictionaries()
 	now := time.Now()
-	proposes := (p.isOn() || len(stored) > 0) && c.mayPropose()
+	proposes := (p.IsOn() || len(stored) > 0) && c.mayPropose()
 	c.mu.Lock()
 	c.now = now
 	c.followLocked(p, stored)
@@ -34,7 +35,7 @@ func (c *Compressor) mayPropose() bool {
 }
 
 // followLocked gives each scope its current dictionary. Followers do that too, so the first write of a new leader has one.
-func (c *Compressor) followLocked(p *policy, stored []raftfsm.DictionaryStatus) {
+func (c *Compressor) followLocked(p *compresspolicy.Policy, stored []raftfsm.DictionaryStatus) {
 	if len(stored) == 0 && len(c.scopes) == 0 {
 		return
 	}
@@ -51,7 +52,7 @@ func (c *Compressor) followLocked(p *policy, stored []raftfsm.DictionaryStatus) 
 	}
 	for name, s := range c.scopes {
 		s.use(current[name], c.now)
-		if !p.has(name) {
+		if !p.Has(name) {
 			delete(c.scopes, name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/internal/compresspolicy"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/group"
@@ -25,7 +26,7 @@ type retirer struct {
 	inFlight atomic.Int32
 }
 
-func (r *retirer) retire(g *group.Group, p *policy, stored []raftfsm.DictionaryStatus, now time.Time) {
+func (r *retirer) retire(g *group.Group, p *compresspolicy.Policy, stored []raftfsm.DictionaryStatus, now time.Time) {
 	before := r.unused
 	r.unused = nil
 	for _, d := range stored {
@@ -34,7 +35,7 @@ func (r *retirer) retire(g *group.Group, p *policy, stored []raftfsm.DictionaryS
 		if d.Records == 0 {
 			unused = now.Sub(r.noteUnused(id, before[id], now))
 		}
-		due := d.Retired && unused >= retiredTime || !d.Retired && (unused >= idleTime || !p.has(d.Dictionary.Scope()))
+		due := d.Retired && unused >= retiredTime || !d.Retired && (unused >= idleTime || !p.Has(d.Dictionary.Scope()))
 		if due && r.inFlight.Load() < mostRetired {
 			delete(r.unused, id) // if a prepared transaction still needs it, the time begins again
 			r.propose(g, id)

@@ -1,15 +1,12 @@
 package compress
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/compressed"
 	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/rule"
 )
 
 // offer gives a scope values of 1,000 bytes, and returns how many it has tried. stored is 0 for those that do not shrink.
@@ -81,26 +78,22 @@ func TestAChangeRightAfterAnAttemptIsNoticed(t *testing.T) {
 	}
 }
 
-func TestEachRuleAndDatabaseIsAScope(t *testing.T) {
+// One write can fill a sample before it is queued, so that the first reads find none of its values.
+func TestASampleWithoutValuesIsReadAgainAndCountsAsNoAttempt(t *testing.T) {
 	t.Parallel()
-	rules := []rule.Rule{{Prefix: "@db2:a:", Compress: true}, {Prefix: "a:", Compress: true}, {Prefix: "a:b:"}}
-	for _, c := range []struct {
-		key, scope string
-		byRule     bool
-	}{
-		{"a:1", "a:", true}, {"a:b:1", "a:b:", false}, {"b", "", false}, {"@db1:a:1", "@db1:", false}, {"@db2:a:1", "@db2:a:", true},
-	} {
-		for _, all := range []bool{false, true} {
-			m := &placement.Map{FeatureLevel: compat.Newest, Rules: rules}
-			m.Settings.Compress = all
-			p := newPolicy(m)
-			scope, compresses := p.scopeOf([]byte(c.key))
-			if string(scope) != c.scope || compresses != (all || c.byRule) || p.has(c.scope) != compresses || p.has(c.key) {
-				t.Errorf("%q with compress %t: scope %q, compressed: %t", c.key, all, scope, compresses)
-			}
-		}
+	now := time.Unix(1e9, 0)
+	taken := newSample(now)
+	for i := 0; !taken.full(); i++ {
+		taken.add(fmt.Append(nil, i), 1000)
 	}
-	if newPolicy(&placement.Map{FeatureLevel: op.Compression - 1, Rules: rules}).isOn() {
-		t.Error("values are compressed that a node may not understand")
+	s := &scope{sample: taken}
+	var c Compressor
+	reads := 0
+	for ; s.sample != nil && s.sample.ready(now); reads++ {
+		taken.taken = true
+		c.endSample(s, taken, 0, 1)
+	}
+	if reads != 1+mostRereads || !s.wantsSample(now) {
+		t.Errorf("%d reads, want %d; a new sample begins at once: %t", reads, 1+mostRereads, s.wantsSample(now))
 	}
 }
