@@ -65,6 +65,27 @@ func TestEveryCommandCompressesItsString(t *testing.T) {
 	}
 }
 
+// The transaction exceeds an entry in each group, and has a value that is too long for compression.
+func TestATransactionInPiecesCompressesItsStrings(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	p := startRedisPair(t, 2, "--compress")
+	const length, longest = 200_000, 1 << 20
+	model := cachevalue.Model(1)
+	write := []string{"MSET", "{a}longest", string(model.Value(0, longest)), "{a}plain", string(model.Value(0, 3*longest))}
+	for i, value := range model.Values(120, length) {
+		write = append(write, fmt.Sprint("key", i), string(value))
+	}
+	p.must(t, redisconn.CommandStep(1, write...))
+	for pair := range slices.Chunk(write[1:], 2) {
+		key, size := pair[0], len(pair[1])
+		p.must(t, redisconn.CommandStep(2, "GET", key))
+		if used := p.memoryUsage(t, key); (used < size/3) != (size <= longest) {
+			t.Errorf("%s has %d bytes, and takes %d", key, size, used)
+		}
+	}
+}
+
 func (p *redisPair) memoryUsage(t *testing.T, key string) int {
 	used, _ := redisconn.IntegerIn(p.ours[0].Must(t, "MEMORY", "USAGE", key))
 	return used
