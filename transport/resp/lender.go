@@ -204,10 +204,14 @@ func (l *lender) dispatchNext(at *arrival) (found, simple bool) {
 	}
 	c.input.Accept(args, size)
 	q, accepted := c.accept(cmd, args, at)
-	if accepted {
-		l.progress = c.pipeline.TryAdd(q, c.input.Size, c.server.rowOf(q).serve != nil)
+	if !accepted {
+		return true, false
 	}
-	return true, accepted
+	l.progress = c.pipeline.TryAdd(q, c.input.Size, c.server.rowOf(q).serve != nil)
+	if l.progress == pipeline.Ready && !l.readable && c.pipeline.EndsBefore(c.input.Unread()) {
+		l.progress = c.pipeline.TryFlush()
+	}
+	return true, true
 }
 
 // isSimple reports whether the command is usually one short operation.

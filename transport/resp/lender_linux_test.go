@@ -18,6 +18,7 @@ import (
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/testkit/issuer"
+	"github.com/ringraft/ringraft/internal/testkit/suite"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -173,6 +174,31 @@ func TestAWaitingConnectionDoesNotHoldUpItsLoop(t *testing.T) {
 	if got := popper.read() + halfway.read(); got != "[list x]2" {
 		t.Errorf("the others got %q, want [list x] and 2", got)
 	}
+}
+
+// CLIENT LIST shows the last command that was parsed.
+func TestReadsBehindTheLastWriteWaitInTheInput(t *testing.T) {
+	t.Parallel()
+	r := newLoopRig(t, ServerConfig{})
+	c := r.dialLent(t)
+	observer := dial(t, r.addr)
+	suite.Eventually(t, "a loop leaves the reads", func() error { // a loan may end at any time
+		c.want("SET n 0", "+OK")
+		r.holdWrites()
+		c.send("INCR n", "GET n", "INCR n", "GET n", "STRLEN n")
+		<-r.node.kept
+		r.node.setHold(nil)
+		observer.send("CLIENT LIST")
+		clients := observer.read()
+		r.node.release(0)
+		if got := c.read() + c.read() + c.read() + c.read() + c.read(); got != ":11:22:1" {
+			t.Errorf("got %q, want :1, 1, :2, 2 and :1", got)
+		}
+		if !strings.Contains(clients, "cmd=incr") {
+			return fmt.Errorf("the clients are %s", clients)
+		}
+		return nil
+	})
 }
 
 func TestALentConnectionHaltsBehindADroppedWrite(t *testing.T) {

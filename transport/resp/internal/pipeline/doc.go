@@ -27,8 +27,8 @@
 // A step takes one of three ways:
 //
 //  1. Reads are answered from memory, in a burst under the node's lease (burst.go). Those at the beginning of the input need no unit
-//     for that (inputreads.go). A read that memory cannot answer goes to its group (reads.go). Reads of groups without a
-//     replica here share one call per node (remotereads.go).
+//     for that, and an event loop leaves those behind the last write there (inputreads.go). A read that memory cannot answer goes to its
+//     group (reads.go). Reads of groups without a replica here share one call per node (remotereads.go).
 //  2. Writes that are one operation each go to their group as a series (calls.go). At the leader, the series of all connections become one,
 //     right before the commit (sharedseries.go).
 //  3. Anything else is one job of the executor (job.go). That runs the commands on this node, and commits the changed records. A push to a

@@ -24,6 +24,20 @@ func (p *Pipeline) LookUp(input []byte) (size int, answered []BurstRead) {
 	return p.inputReads.answerFirst(input)
 }
 
+// EndsBefore reports whether the batch should run before the unparsed input, because that has only reads. Behind the commit, LookUp answers
+// them without units. At a follower they become units, so that those of written keys can join the commit.
+func (p *Pipeline) EndsBefore(input []byte) bool {
+	if p.batch == nil || len(input) == 0 || !p.burst.possible() {
+		return false
+	}
+	last := &p.batch.units[len(p.batch.units)-1]
+	if last.kind != write || last.op == nil || !p.inputReads.scanner.hasOnlyReads(input) {
+		return false
+	}
+	m := p.front.Cluster.Map()
+	return p.front.Leader.Leads(m.Owner(m.SlotOf(last.Key())))
+}
+
 // inputReads fills a burst from a connection's input. It checks and counts the commands, as package resp and results.go do for units.
 type inputReads struct {
 	*burst
