@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strconv"
@@ -24,6 +25,8 @@ import (
 var (
 	siegeFlag  = flag.Duration("siege", 0, "let hostile clients go on for `D`")
 	attackFlag = flag.String("attack", "", "let hostile clients do only what has `TEXT` in its name")
+
+	siegeMemoryFlag = flag.Int("siege-memory", 512, "give the full cache beside hostile clients `N` MiB at each node")
 )
 
 const (
@@ -40,18 +43,36 @@ func TestGoodClientsBesideHostileOnes(t *testing.T) {
 		suite.OnlyLong(t, "most of the attacks have tests of their own")
 	}
 	t.Parallel()
-	c := livecluster.New(t, 3, "--client-memory", strconv.Itoa(budget))
+	t.Run("little data", func(t *testing.T) {
+		c := startWithHTTP(t, "--client-memory", strconv.Itoa(budget))
+		if *siegeFlag > 0 {
+			fillFeeds(t, c)
+		}
+		withstandSiege(t, c, (budget+ownMemory)/4*5) // some memory is charged late
+	})
+	for _, compress := range []string{"--compress=false", "--compress=true"} {
+		t.Run("full cache "+compress, func(t *testing.T) {
+			c := startWithHTTP(t, compress, "--memory", strconv.Itoa(*siegeMemoryFlag*mib))
+			fillCache(t, c)
+			withstandSiege(t, c, *siegeMemoryFlag*mib)
+		})
+	}
+}
+
+func startWithHTTP(t *testing.T, flags ...string) *livecluster.Cluster {
+	c := livecluster.New(t, 3, flags...)
 	for i, addr := range livecluster.FreeAddresses(t, 3) {
 		c.Nodes[i].HTTP = addr
 		c.Nodes[i].Args = append(c.Nodes[i].Args, "--http", addr)
 		c.Nodes[i].Start()
 	}
 	c.Connect()
+	return c
+}
+
+// withstandSiege lets the first node take at most so many bytes.
+func withstandSiege(t *testing.T, c *livecluster.Cluster, most int) {
 	c.Set(bigKey, strings.Repeat("x", mib))
-	most := (budget + ownMemory) / 4 * 5
-	if *siegeFlag > 0 {
-		fillFeeds(t, c)
-	}
 	v := newVisitors(t, c)
 	for end := time.Now().Add(*siegeFlag / 10); ; {
 		v.await(visits)
@@ -74,7 +95,7 @@ func TestGoodClientsBesideHostileOnes(t *testing.T) {
 		}
 	}
 	peak := livecluster.PeakMemory(t, c.Nodes[0])
-	t.Logf("%s took up to %d MiB; it may take %d: what clients may hold, its own, and a quarter more", c.Nodes[0].ID, peak/mib, most/mib)
+	t.Logf("%s took up to %d MiB; it may take %d", c.Nodes[0].ID, peak/mib, most/mib)
 	if peak > most {
 		t.Errorf("that is too much")
 	}
@@ -87,6 +108,23 @@ func fillFeeds(t *testing.T, c *livecluster.Cluster) {
 		pairs = append(pairs, client.Pair{Key: key, Value: make([]byte, 1000)})
 	}
 	for range 200 {
+		if _, err := c.Client.SetMany(t.Context(), pairs); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// fillCache writes more than the cluster holds, even if the values shrink by their quarter of zeros.
+func fillCache(t *testing.T, c *livecluster.Cluster) {
+	const valueBytes, batch = 1000, 1000
+	random := rand.NewChaCha8([32]byte{})
+	for written := int64(0); written < c.ClusterMap().Capacity()/2*3; written += valueBytes * batch {
+		var pairs []client.Pair
+		for _, key := range names(fmt.Sprint(written, ":"), batch) {
+			value := make([]byte, valueBytes)
+			_, _ = random.Read(value[:valueBytes/4*3]) // it never fails
+			pairs = append(pairs, client.Pair{Key: key, Value: value})
+		}
 		if _, err := c.Client.SetMany(t.Context(), pairs); err != nil {
 			t.Fatal(err)
 		}
