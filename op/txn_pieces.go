@@ -16,25 +16,25 @@ const (
 
 // locatedOp notes where its encoding lies in that of its transaction.
 type locatedOp struct {
-	Op
+	Keyful
 	start, end int
 }
 
 func (o *locatedOp) AppendTo(b []byte) []byte {
 	var head [8]byte
 	o.start = len(b) - len(appendHead(head[:0], o.Code()))
-	b = o.Op.AppendTo(b)
+	b = o.Keyful.AppendTo(b)
 	o.end = len(b)
 	return b
 }
 
-// encodeLocated is Append for an operation that txnOf knows. It also returns where its operations are, in ascending order.
+// encodeLocated is Append for an operation that txnOf knows, and that has been checked. It also returns where its operations are, in ascending order.
 func encodeLocated(b []byte, o Write) (encoded []byte, located []locatedOp) {
 	t, _ := txnOf(o)
 	ops := slices.Concat(t.Then, t.Else)
 	located = make([]locatedOp, len(ops))
 	for i := range ops {
-		located[i].Op = ops[i]
+		located[i].Keyful = ops[i].(Keyful)
 		ops[i] = &located[i]
 	}
 	switch wrapped := o.(type) {

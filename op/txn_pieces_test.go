@@ -24,6 +24,9 @@ func TestALeaderFindsTheStringsInPieces(t *testing.T) {
 				suitable++
 			}
 		}
+		for i := range rapid.SampledFrom([]int{0, 200}).Draw(t, "deletes") { // long lists are encoded in another way
+			ops = append(ops, op.Delete{Key: []byte{0, byte(i)}})
+		}
 		attempt := op.Attempt{ID: samples.TxnID(1), Number: 1, Deadline: 1}
 		compares := []op.Compare{{Key: []byte("k"), Cond: op.Cond{Kind: op.CondAbsent}}}
 		half := len(ops) / 2
