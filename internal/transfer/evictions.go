@@ -12,13 +12,18 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 )
 
-// lastLookTimeout bounds the look after a failure.
-const lastLookTimeout = 5 * time.Second
+const (
+	// lastLookTimeout bounds the look after a failure, and the wait for the end of loans.
+	lastLookTimeout = 5 * time.Second
+	// loanPause is the time between two looks during that wait.
+	loanPause = 20 * time.Millisecond
+)
 
 // Evictions counts and names the keys that full groups drop during a load, which no reply shows. Those that other clients displace
 // count too. The nodes' status has the counts, and the groups' feeds have the names (evictionfeed.go). Any goroutine may use it.
@@ -28,11 +33,12 @@ type Evictions struct {
 	names   *evictedNames
 	ignores func(rule.Rule) bool // nil: none
 
-	mu      sync.Mutex // is held during a look
-	before  map[replica]uint64
-	evicted map[uint64]int64 // by group
-	looked  time.Time
-	unread  error // why the last look has not got all names
+	mu        sync.Mutex // is held during a look
+	before    map[replica]uint64
+	evicted   map[uint64]int64 // by group
+	looked    time.Time
+	unsettled bool  // the last look has found that the cluster awaitsLimits
+	unread    error // why the last look has not got all names
 }
 
 type replica struct {
@@ -142,6 +148,38 @@ func (e *Evictions) Count(ctx context.Context, maxAge time.Duration) (*Evicted, 
 	return e.resultLocked(), nil
 }
 
+// CountAtEnd is Count for a load that is complete. A group that has borrowed memory evicts only a moment after its lender has filled. So
+// it waits for that, but at most lastLookTimeout.
+func (e *Evictions) CountAtEnd(ctx context.Context) (*Evicted, error) {
+	deadline := time.Now().Add(lastLookTimeout)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for {
+		if err := e.lookLocked(ctx); err != nil {
+			return nil, err
+		}
+		if !e.unsettled || time.Now().After(deadline) {
+			return e.resultLocked(), nil
+		}
+		tasks.Pause(ctx, loanPause)
+	}
+}
+
+// awaitsLimits reports whether the groups together hold more than their shares, or some have yet to apply their new limits.
+func awaitsLimits(nodes []op.NodeStatus) bool {
+	var excess int64
+	epochs := map[uint64]bool{}
+	for _, replicas := range op.ReplicasByGroup(nodes) {
+		newest := replicas[0]
+		if newest.Limit == 0 || newest.Rules == nil {
+			continue
+		}
+		excess += newest.Bytes - (newest.Limit - newest.Loan)
+		epochs[newest.Rules.Epoch] = true
+	}
+	return excess > 0 || len(epochs) > 1
+}
+
 // CountAfterFailure is Count for a load that has failed, or whose ctx has ended. If the nodes do not answer, it returns what is known.
 func (e *Evictions) CountAfterFailure(ctx context.Context) *Evicted {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastLookTimeout)
@@ -160,6 +198,7 @@ func (e *Evictions) lookLocked(ctx context.Context) error {
 		return err
 	}
 	e.looked = time.Now()
+	e.unsettled = awaitsLimits(nodes)
 	e.noteLocked(nodes)
 	e.unread = nil
 	for _, group := range slices.Sorted(maps.Keys(e.evicted)) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 )
 
 func statusWith(evicted uint64) []op.NodeStatus {
@@ -84,5 +85,29 @@ func TestNamesKeepTheFirstDifferentOnes(t *testing.T) {
 	want := `"` + strings.Repeat("x", nameBytes) + `"…, "0", "1", "2", "3", "4", "5", "6", "7", "8", and more`
 	if got := names.String(); got != want || names.Count != 41 {
 		t.Errorf("got %d: %s, want 41: %s", names.Count, got, want)
+	}
+}
+
+func TestTheLastCountWaitsForTheEndOfALoan(t *testing.T) {
+	t.Parallel()
+	beside := func(borrower op.ReplicaStatus, borrowersEpoch, lendersEpoch uint64) []op.NodeStatus {
+		borrower.Group = 1
+		borrower.Rules = &op.RuleReport{Epoch: borrowersEpoch}
+		lender := op.ReplicaStatus{Group: 2, Bytes: 990, Limit: 1000, Rules: &op.RuleReport{Epoch: lendersEpoch}}
+		return []op.NodeStatus{{Node: "n1", Replicas: []op.ReplicaStatus{borrower, lender}}}
+	}
+	looks := [][]op.NodeStatus{
+		beside(op.ReplicaStatus{Bytes: 1500, Limit: 1500, Loan: 500}, 3, 3),
+		beside(op.ReplicaStatus{Bytes: 1500, Limit: 1500}, 3, 4), // the map has no loan any more
+		beside(op.ReplicaStatus{Bytes: 1000, Limit: 1000, Evicted: 49}, 4, 4),
+	}
+	status := func(context.Context) ([]op.NodeStatus, error) {
+		next := looks[0]
+		looks = looks[1:]
+		return next, nil
+	}
+	evicted, err := WatchEvictions(nil, placement.Map{}, looks[0], status).CountAtEnd(t.Context())
+	if err != nil || evicted == nil || evicted.Keys != 49 {
+		t.Errorf("got %+v, %v, want 49 keys", evicted, err)
 	}
 }

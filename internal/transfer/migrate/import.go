@@ -291,7 +291,7 @@ func (im *importing) notePolicy(c *Cluster) {
 
 func (im *importing) countEvicted(ctx context.Context) error {
 	c := im.journal.cluster
-	evicted, err := c.evictions.Count(ctx, 0)
+	evicted, err := c.evictions.CountAtEnd(ctx)
 	if evicted == nil {
 		return err
 	}

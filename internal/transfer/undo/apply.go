@@ -50,7 +50,7 @@ func (p *Plan) writeWatching(ctx context.Context, cfg transfer.LoaderConfig, don
 		p.Evicted = cfg.Evictions.CountAfterFailure(ctx)
 		return err
 	}
-	p.Evicted, err = cfg.Evictions.Count(ctx, 0)
+	p.Evicted, err = cfg.Evictions.CountAtEnd(ctx)
 	if err != nil {
 		return fmt.Errorf("looking for evictions: %w", err)
 	}
