@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/compat"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -28,7 +27,7 @@ func TestEachRuleAndDatabaseIsAScope(t *testing.T) {
 			}
 		}
 	}
-	if New(&placement.Map{FeatureLevel: op.Compression - 1, Rules: rules}).IsOn() {
+	if New(&placement.Map{FeatureLevel: 59, Rules: rules}).IsOn() {
 		t.Error("values are compressed that a node may not understand")
 	}
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/testkit/issuer"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -182,23 +181,24 @@ func TestReadsBehindTheLastWriteWaitInTheInput(t *testing.T) {
 	r := newLoopRig(t, ServerConfig{})
 	c := r.dialLent(t)
 	observer := dial(t, r.addr)
-	suite.Eventually(t, "a loop leaves the reads", func() error { // a loan may end at any time
+	var clients string
+	for range 100 { // a loan may end at any time
 		c.want("SET n 0", "+OK")
 		r.holdWrites()
 		c.send("INCR n", "GET n", "INCR n", "GET n", "STRLEN n")
 		<-r.node.kept
 		r.node.setHold(nil)
 		observer.send("CLIENT LIST")
-		clients := observer.read()
+		clients = observer.read()
 		r.node.release(0)
 		if got := c.read() + c.read() + c.read() + c.read() + c.read(); got != ":11:22:1" {
 			t.Errorf("got %q, want :1, 1, :2, 2 and :1", got)
 		}
-		if !strings.Contains(clients, "cmd=incr") {
-			return fmt.Errorf("the clients are %s", clients)
+		if strings.Contains(clients, "cmd=incr") {
+			return
 		}
-		return nil
-	})
+	}
+	t.Errorf("no loop leaves the reads; the clients are %s", clients)
 }
 
 func TestALentConnectionHaltsBehindADroppedWrite(t *testing.T) {
