@@ -139,6 +139,8 @@ type ReplicaStatus struct {
 	Loan int64 `codec:"loan,omitempty"`
 	// Kept is Protected without what is about to go: prepared transactions, and the pages of removed collections.
 	Kept int64 `codec:"kept,omitempty"`
+	// Lasting says that it has data of clients that is never evicted: locks, queues, outboxes or protected keys.
+	Lasting bool `codec:"lasting,omitempty"`
 	// Staged is the logical bytes that a restore has brought so far.
 	Staged int64 `codec:"staged,omitempty"`
 	// LargestSlot is the part of Bytes in the slot that has most.

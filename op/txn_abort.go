@@ -3,7 +3,7 @@ package op
 // AbortTxn aborts a transaction that is not decided yet, for example because its coordinator has
 // died. Then the caller can start again. Result: Number is the Outcome, which is final. Send it
 // within TxnLateness after the transaction: a commit that is older may be forgotten, and would seem
-// to be aborted.
+// to be aborted. For as long after a reset of the group, the outcome is Undecided.
 type AbortTxn struct {
 	ID   []byte
 	Home uint16 // the slot whose group decides: the least of the transaction's
@@ -22,6 +22,9 @@ func (o AbortTxn) Apply(s State) Result {
 		return Fail(err) // a log must not hold it
 	}
 	d, ok := s.Decision(o.ID)
+	if !ok && resetAfter(s, attemptTime(s)-TxnLateness) {
+		return Result{Number: int64(Undecided)}
+	}
 	if !ok {
 		d = Decision{
 			Attempt: Attempt{ID: o.ID, Home: o.Home, Deadline: s.Now()},

@@ -3,7 +3,8 @@ package op
 // Decide decides a transaction in its home group. To commit, it does the group's own
 // part at once, if that is possible. The first decision stands. Result: Number is the
 // [Outcome] of this attempt, Results those of the operations. With an error or Unmet,
-// nothing is decided, and a repeat that is still on its way may decide.
+// nothing is decided, and a repeat that is still on its way may decide. The outcome
+// is Undecided only if a reset may have taken the decision.
 type Decide struct {
 	Attempt      Attempt
 	Commit       bool
@@ -73,6 +74,8 @@ func (o Decide) Apply(s State) Result {
 	switch {
 	case ok:
 		return d.answer(o.Attempt)
+	case o.Attempt.mayBeForgotten(s):
+		return o.answerForgotten()
 	case !o.Commit:
 		return o.abort(s)
 	case now > o.Attempt.Deadline: // and so it stays: there is no need of a record

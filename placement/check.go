@@ -60,6 +60,8 @@ func checkNodes(nodes []Node) error {
 		switch {
 		case n.Room < 0 || n.Room > MaxCapacity:
 			return refuse("nodes", "%s has room for %d bytes; it must lie between 0 and 1PiB", n.ID, n.Room)
+		case n.VolumeRoom < 0 || n.VolumeRoom > MaxCapacity:
+			return refuse("nodes", "the volume of %s has room for %d bytes; it must lie between 0 and 1PiB", n.ID, n.VolumeRoom)
 		case i > 0 && n.ID == nodes[i-1].ID:
 			return refuse("nodes", "%s is there twice", n.ID)
 		case i > 0 && n.ID < nodes[i-1].ID:

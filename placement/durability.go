@@ -2,6 +2,13 @@ package placement
 
 // Risk says what acknowledged writes do not survive, or "" if they survive power cuts.
 func (s Settings) Risk() string {
+	if s.ResetsGroups && s.Durability != 0 {
+		return s.durabilityRisk() + "; a group is then reset, and serves again without any keys"
+	}
+	return s.durabilityRisk()
+}
+
+func (s Settings) durabilityRisk() string {
 	switch s.Durability {
 	case 0:
 		return ""

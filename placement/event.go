@@ -42,6 +42,7 @@ const (
 	ChangeDone     EventKind = "change-done"
 	ChangeGivenUp  EventKind = "change-given-up"
 	GroupRecovered EventKind = "group-recovered" // from one replica, since the others were lost
+	GroupReset     EventKind = "group-reset"     // without records, since most of its replicas were lost
 	LevelRaised    EventKind = "level-raised"
 	SettingChanged EventKind = "setting-changed"
 	ReadersChanged EventKind = "readers-changed" // in the zone that Setting names
@@ -80,6 +81,8 @@ func (e Event) String() string {
 		return "done: " + e.GroupChange.String()
 	case GroupRecovered:
 		return fmt.Sprintf("group %d recovers from its replica on %s, since the others were lost", e.Group, e.Node)
+	case GroupReset:
+		return fmt.Sprintf("group %d was reset and is empty, since most of its replicas had lost their data", e.Group)
 	case LevelRaised:
 		return "the feature level is " + e.Value + " now"
 	case SettingChanged:
@@ -134,6 +137,7 @@ func EventsBetween(before, after Map, why string) []Event {
 	events := nodeEvents(before, after, why)
 	for _, g := range after.Groups {
 		old, _ := before.Group(g.ID)
+		events = append(events, resetEvents(old, g)...)
 		events = append(events, changeEvents(old, g, after, why)...)
 		events = append(events, roleEvents(old, g, why)...)
 	}

@@ -250,12 +250,13 @@ func TestFieldNamesOnTheWire(t *testing.T) {
 	}{
 		"map":      {placement.Map{}, []string{"cluster", "epoch", "feature_level", "nodes", "groups", "slots", "settings", "copies,omitempty", "ceiling,omitempty", "bonus,omitempty", "wanted,omitempty", "splits_on_demand,omitempty", "divided,omitempty", "deciders,omitempty", "restoring,omitempty", "restored,omitempty", "users,omitempty", "revoked,omitempty", "used,omitempty", "readers,omitempty", "pinned,omitempty", "rules,omitempty", "hash,omitempty", "wall_offset,omitempty", "log_offset,omitempty", "archive,omitempty"}},
 		"archive":  {placement.Archive{}, []string{"location,omitempty", "keep,omitempty", "max_bytes,omitempty", "recipients,omitempty", "base_after,omitempty", "awaits_restore,omitempty"}},
-		"node":     {placement.Node{}, []string{"id", "incarnation", "native", "peer", "joined,omitempty", "zone,omitempty", "state,omitempty", "room,omitempty", "witness,omitempty", "machine,omitempty"}},
-		"group":    {placement.Group{}, []string{"id", "replicas", "readers,omitempty", "change,omitempty", "parent,omitempty", "since,omitempty", "revived,omitempty", "shares,omitempty", "loans,omitempty", "undivided,omitempty", "cold,omitempty"}},
+		"node":     {placement.Node{}, []string{"id", "incarnation", "native", "peer", "joined,omitempty", "zone,omitempty", "state,omitempty", "room,omitempty", "volume_room,omitempty", "witness,omitempty", "machine,omitempty"}},
+		"group":    {placement.Group{}, []string{"id", "replicas", "readers,omitempty", "change,omitempty", "parent,omitempty", "since,omitempty", "revived,omitempty", "reset,omitempty", "strays,omitempty", "shares,omitempty", "loans,omitempty", "undivided,omitempty", "cold,omitempty"}},
 		"change":   {placement.Change{}, []string{"id", "add", "drop,omitempty", "reader,omitempty", "keep,omitempty", "child,omitempty", "cold,omitempty", "surplus,omitempty", "roles,omitempty", "why"}},
 		"zone":     {placement.ZoneReaders{}, []string{"zone", "count"}},
 		"replica":  {placement.Replica{}, []string{"node", "generation"}},
-		"settings": {placement.Settings{}, []string{"max_bytes", "automatic,omitempty", "max_memory,omitempty", "max_value_bytes", "no_leases,omitempty", "replace_after,omitempty", "move_rate,omitempty", "key_events,omitempty", "unbalanced,omitempty", "durability,omitempty", "eviction,omitempty", "maxmemory_policy,omitempty", "default_policy_chosen,omitempty", "memory_copies,omitempty", "databases,omitempty", "compress,omitempty"}},
+		"settings": {placement.Settings{}, []string{"max_bytes", "automatic,omitempty", "max_memory,omitempty", "max_value_bytes", "no_leases,omitempty", "replace_after,omitempty", "move_rate,omitempty", "key_events,omitempty", "unbalanced,omitempty", "durability,omitempty", "eviction,omitempty", "maxmemory_policy,omitempty", "default_policy_chosen,omitempty", "memory_copies,omitempty", "databases,omitempty", "compress,omitempty", "resets_groups,omitempty"}},
+		"reset":    {placement.Reset{}, []string{"generation", "nodes", "time", "log_offset", "number", "count"}},
 	}
 	for name, tt := range tests {
 		var got []string

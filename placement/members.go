@@ -162,6 +162,7 @@ func (m Map) WithChild(group, id uint64, done bool, at uint64) Map {
 	}
 	m.Groups = slices.Clone(m.Groups)
 	g := &m.Groups[i]
+	g.Strays = m.straysAfter(*g, done)
 	c, moved := g.Change, g.afterMove()
 	g.Change = nil
 	switch {

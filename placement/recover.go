@@ -23,6 +23,7 @@ func (m Map) WithRecovered(group uint64, node string) (Map, error) {
 	m.Groups = slices.Clone(m.Groups)
 	g := &m.Groups[i]
 	g.Cold = nil
+	g.Strays = nil
 	g.Replicas, g.Readers, g.Revived, g.Change = []Replica{{Node: node, Generation: m.Epoch}}, nil, &old, nil
 	return m, nil
 }

@@ -50,6 +50,8 @@ type Settings struct {
 	Databases int64 `codec:"databases,omitempty"`
 	// Compress stores all strings that are written from now on in compressed form. Without it, only rules do that for their keys.
 	Compress bool `codec:"compress,omitempty"`
+	// ResetsGroups lets a group whose majority has lost its data begin again, empty. Automatic limits then also fit the nodes' volumes.
+	ResetsGroups bool `codec:"resets_groups,omitempty"`
 }
 
 // TellsOf reports whether Redis clients hear of one of the kinds of changes, each a letter of notify-keyspace-events.
@@ -187,6 +189,11 @@ func settings() []setting {
 			name: CompressSetting, meaning: "whether all new strings are stored compressed, and not only those under a rule with --compress",
 			words: []string{"off", "on"}, most: 1, since: op.Compression,
 			toggle: func(s *Settings) *bool { return &s.Compress },
+		},
+		{
+			name: DataLossSetting, meaning: "whether a group whose majority has lost its data waits for an operator, or is reset and serves again without any keys",
+			words: []string{"wait", ResetOnLoss}, most: 1, since: op.Resets,
+			toggle: func(s *Settings) *bool { return &s.ResetsGroups },
 		},
 	}
 }

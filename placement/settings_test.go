@@ -61,7 +61,7 @@ func TestSetRefuses(t *testing.T) {
 
 func TestListTellsAllThatSetNeeds(t *testing.T) {
 	t.Parallel()
-	s := placement.Settings{MaxBytes: 3 << 29, MaxValueBytes: 1000, NoLeases: 1, KeyEvents: 1<<12 - 1, Compress: true}
+	s := placement.Settings{MaxBytes: 3 << 29, MaxValueBytes: 1000, NoLeases: 1, KeyEvents: 1<<12 - 1, Compress: true, ResetsGroups: true}
 	var names []string
 	var again placement.Settings
 	for _, l := range s.List() {
@@ -74,7 +74,7 @@ func TestListTellsAllThatSetNeeds(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if want := []string{"max-bytes", "max-value-bytes", "read-leases", "replace-after", "move-rate", "notify-keyspace-events", "balance", "durability", "eviction", "maxmemory-policy", "maxmemory", "databases", "compress"}; !slices.Equal(names, want) {
+	if want := []string{"max-bytes", "max-value-bytes", "read-leases", "replace-after", "move-rate", "notify-keyspace-events", "balance", "durability", "eviction", "maxmemory-policy", "maxmemory", "databases", "compress", "on-data-loss"}; !slices.Equal(names, want) {
 		t.Errorf("names %v, want %v", names, want)
 	}
 	if again != s {

@@ -122,7 +122,7 @@ func (s *state) Split(o op.Split) bool {
 		for i := range slots {
 			next.Gone[i] = ^slots[i]
 		}
-		s.sessions.SkipIDs(o.Child << 32) // no id means two sessions
+		s.sessions.SkipIDs(firstSession(s.sessions.Opened()>>resetShift, o.Child))
 	} else {
 		next.Leaving, next.Open = slots, 1
 		for i := range slots {

@@ -32,6 +32,7 @@ type Stats struct {
 	LargestSlot       int64  // see op.ReplicaStatus
 	Kept              int64  // the same
 	Staged            int64  // the same
+	Lasting           bool   // the same
 	Shedding          bool   // see [FSM.Shedding]
 	Applying          bool   // see op.RuleReport
 
@@ -87,6 +88,7 @@ func (f *FSM) Stats() Stats {
 		EvictedPersistent: s.records.counts.evictedPersistent,
 		LargestSlot:       slices.Max(s.records.slotBytes[:]),
 		Kept:              s.keptBytes(),
+		Lasting:           s.records.hasLasting(),
 		Shedding:          s.records.shedding(),
 		Migrating:         s.records.migrating(),
 		Applying:          s.records.classifying(),
@@ -99,6 +101,15 @@ func (f *FSM) Stats() Stats {
 		stats.staying = s.records.keyStats(s.records.shedSlots(true))
 	}
 	return stats
+}
+
+func (rs *records) hasLasting() bool {
+	for i := range rs.partitions.Partitions() {
+		if rs.partitions.At(i).Unevictable > 0 {
+			return true
+		}
+	}
+	return rs.attached.locks > 0 || rs.attached.queued > 0
 }
 
 // keptBytes counts only the keys of clients while the pages of a removed collection remain, since nothing counts those apart.

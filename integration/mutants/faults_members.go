@@ -94,7 +94,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "sessiontwice", what: "A new group and its parent give the same ids to new sessions.",
-		edits: []edit{{"s.sessions.SkipIDs(o.Child << 32)", ""}},
+		edits: []edit{{"s.sessions.SkipIDs(firstSession(s.sessions.Opened()>>resetShift, o.Child))", ""}},
 		nets:  []net{{"TestChildHasWhatItsParentHad"}},
 	},
 	{

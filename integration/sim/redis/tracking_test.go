@@ -208,3 +208,24 @@ func cacheWhileNodesFail(t *testing.T, c *simcluster.Cluster, seed uint64) {
 	}
 	t.Logf("%d of %d reads came from a cache", hits.Load(), reads.Load())
 }
+
+func TestSimClientsWithACacheForgetAtAReset(t *testing.T) {
+	t.Parallel()
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		c := simcluster.NewCache(t, 3, 0, 1)
+		client := newCachingClient(c.ServeRedis("n3"))
+		client.do("", "SET", "key", "7")
+		client.get("key")
+		if n, had := client.get("key"); n != 7 || !had {
+			t.Fatalf("the client has %d, from its cache: %t", n, had)
+		}
+		c.CutPower("n1", "n2")
+		c.Restart("n1")
+		c.Restart("n2")
+		c.WaitReady()
+		time.Sleep(staleness)
+		if n, had := client.get("key"); had && !client.gone() {
+			t.Errorf("the client still has %d", n)
+		}
+	})
+}

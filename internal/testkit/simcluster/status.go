@@ -103,28 +103,34 @@ func (c *Cluster) Die(id string) (buried func()) {
 func (c *Cluster) CheckDigests() {
 	c.T.Helper()
 	for _, g := range c.ClusterMap().Groups {
-		deadline := time.Now().Add(time.Minute)
-		all, level := c.level(g.ID)
-		for ; !level; all, level = c.level(g.ID) {
-			if time.Now().After(deadline) {
-				c.T.Fatalf("replicas of group %d do not reach one index", g.ID)
-			}
-			time.Sleep(100 * time.Millisecond)
+		c.CheckDigestsAt(g.ID, c.Without(""))
+	}
+}
+
+// CheckDigestsAt does that for a group that only some nodes hold.
+func (c *Cluster) CheckDigestsAt(group uint64, ids []string) {
+	c.T.Helper()
+	deadline := time.Now().Add(time.Minute)
+	all, level := c.level(group, ids)
+	for ; !level; all, level = c.level(group, ids) {
+		if time.Now().After(deadline) {
+			c.T.Fatalf("replicas of group %d do not reach one index", group)
 		}
-		warm := slices.IndexFunc(all, func(r op.ReplicaStatus) bool { return !r.Cold })
-		for i, r := range all {
-			if !r.Cold && r.Digest != all[warm].Digest {
-				c.T.Errorf("group %d at index %d: digest %x on %s, %x on %s", g.ID, r.Applied, r.Digest, c.Init[i].ID, all[warm].Digest, c.Init[warm].ID)
-			}
+		time.Sleep(100 * time.Millisecond)
+	}
+	warm := slices.IndexFunc(all, func(r op.ReplicaStatus) bool { return !r.Cold })
+	for i, r := range all {
+		if !r.Cold && r.Digest != all[warm].Digest {
+			c.T.Errorf("group %d at index %d: digest %x on %s, %x on %s", group, r.Applied, r.Digest, ids[i], all[warm].Digest, ids[warm])
 		}
 	}
 }
 
 // level returns the status of each replica of a group, and whether all have one index. The group may still apply entries, so
 // compare digests only within one result.
-func (c *Cluster) level(group uint64) (all []op.ReplicaStatus, level bool) {
-	for _, m := range c.Init {
-		all = append(all, c.ReplicaStatus(m.ID, group))
+func (c *Cluster) level(group uint64, ids []string) (all []op.ReplicaStatus, level bool) {
+	for _, id := range ids {
+		all = append(all, c.ReplicaStatus(id, group))
 	}
 	return all, !slices.ContainsFunc(all, func(r op.ReplicaStatus) bool { return Reached(r) != Reached(all[0]) })
 }

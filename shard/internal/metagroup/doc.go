@@ -8,9 +8,10 @@
 //
 // Each node proposes its own addresses and certificate (replica.go). About once a second, the leader does the rest in [Replica.Manage]:
 //
-//  1. It declares a node lost that has been silent for too long (silent.go).
-//  2. It takes one step towards the voters that the meta group should have (voters.go).
-//  3. It writes the next moves and splits of package placement into the map (plan.go). Packages members and split carry them out.
+//  1. In a cache, it resets the groups that have lost their data (reset.go).
+//  2. It declares a node lost that has been silent for too long (silent.go).
+//  3. It takes one step towards the voters that the meta group should have (voters.go).
+//  4. It writes the next moves and splits of package placement into the map (plan.go). Packages members and split carry them out.
 //
 // In standalone mode, the leader is also the [Master]. A witness never keeps the leadership (witness.go).
 //

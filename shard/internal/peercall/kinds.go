@@ -32,6 +32,7 @@ const (
 	Samples       Kind = 58 // for a group's leader: a sampling.Report → sampling.Rates
 	Timed         Kind = 60 // the body of another call, its kind, and the cluster time by which it must arrive → its answer
 	ReadBatch     Kind = 61 // reads of any groups of this node → see package readbatch
+	VoterStates   Kind = 62 // a list of loss.Question → a loss.State for each
 
 	// These and Confirm consist of claims: a group and a term each. The number of the sender's quiet
 	// connection to this node can follow. All numbers have eight bytes.

@@ -52,6 +52,9 @@ func (t *transaction) takeOver(ctx context.Context) op.Result {
 	if res.Err != nil {
 		return op.Fail(errUndecided(res.Err))
 	}
+	if res.Number == int64(op.Undecided) {
+		return op.Fail(errForgotten())
+	}
 	committed := res.Number == int64(op.Committed) || res.Found // of an ended transaction, the home group knows only the id
 	t.finishForLeader(ctx, committed)
 	if !committed {

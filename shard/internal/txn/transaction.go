@@ -209,6 +209,8 @@ func (t *transaction) decide(ctx context.Context) op.Result {
 	switch {
 	case res.Number == int64(op.Committed):
 		return res
+	case res.Number == int64(op.Undecided):
+		return op.Fail(errForgotten())
 	case res.Found:
 		return op.Fail(op.Invalid("id", "belongs to a transaction that was already committed"))
 	case refusal.Unmet, refusal.Err != nil && !refusal.Err.Is(op.ErrUnknownOutcome):
@@ -220,6 +222,10 @@ func (t *transaction) decide(ctx context.Context) op.Result {
 }
 
 func errAborted() *op.Error { return op.Unavailable("the transaction was aborted") }
+
+func errForgotten() *op.Error {
+	return op.UnknownOutcome("the home group was reset, and has forgotten whether the transaction was committed")
+}
 
 func errUndecided(cause *op.Error) *op.Error {
 	return op.UnknownOutcome("the home group does not answer whether the transaction was committed: %v", cause)

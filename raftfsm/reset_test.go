@@ -1,0 +1,59 @@
+package raftfsm
+
+import (
+	"testing"
+
+	"github.com/ringraft/ringraft/op"
+)
+
+const resetAt = 1_800_000_000_000
+
+// afterReset returns a group that has the lower half of the slots.
+func afterReset(t *testing.T, number uint64) *FSM {
+	t.Helper()
+	state, err := newFSM().ResetState(Reset{Group: 2, Number: number, Epoch: 9, Time: resetAt}, func(slot uint16) bool { return slot < op.Slots/2 })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return restored(t, persist(t, state))
+}
+
+// A node with an old map may still send it the keys of a group that was split off.
+func TestAGroupServesOnlyItsOwnSlotsAfterAReset(t *testing.T) {
+	t.Parallel()
+	f := afterReset(t, 1)
+	for _, key := range []string{"a", "b", "c", "d", "e", "f", "g", "h"} {
+		own := op.SlotOf([]byte(key)) < op.Slots/2
+		written, read := do(t, f, resetAt, set(key, "v"))[0], get(f, key, resetAt)
+		if (written.Err == nil) != own || (read.Err == nil) != own {
+			t.Errorf("%s is its own: %t; a write gets %v, and a read %v", key, own, written.Err, read.Err)
+		}
+	}
+}
+
+func TestNoSessionIDComesTwiceAfterResetsAndSplits(t *testing.T) {
+	t.Parallel()
+	seen := map[uint64]bool{open(t, newFSM(), resetAt): true}
+	for number := uint64(1); number <= 2; number++ {
+		parent := afterReset(t, number)
+		state, _, _, err := parent.CaptureChild(10, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		child := restored(t, persist(t, state))
+		split := op.Split{Change: 10, Child: 3, Slots: []op.SlotRun{{First: 1, Last: 2}}}
+		do(t, parent, resetAt, split)
+		child.state.Split(split)
+		for slot, f := range []*FSM{parent, child} {
+			opened := do(t, f, resetAt, op.OpenSession{OnSlot: uint16(slot), TTL: op.MinSessionTTL})[0]
+			if opened.Err != nil {
+				t.Fatal(opened.Err)
+			}
+			id := uint64(opened.Number)
+			if seen[id] {
+				t.Errorf("after reset %d, session %#x is opened again", number, id)
+			}
+			seen[id] = true
+		}
+	}
+}
