@@ -17,7 +17,13 @@ import (
 func inProduction(start starter) starter { return withData(secured(start), keySpace, stringKeys()) }
 
 // startArchiving starts three nodes with Sentinels, a memory limit and an archive.
-func startArchiving(ctx context.Context, l *lab) (*cluster, error) {
+func startArchiving(ctx context.Context, l *lab) (*cluster, error) { return startArchivingWith(ctx, l) }
+
+func startCache(ctx context.Context, l *lab) (*cluster, error) {
+	return startArchivingWith(ctx, l, "--cache")
+}
+
+func startArchivingWith(ctx context.Context, l *lab, flags ...string) (*cluster, error) {
 	archive, err := l.directory()
 	if err != nil {
 		return nil, err
@@ -32,7 +38,8 @@ func startArchiving(ctx context.Context, l *lab) (*cluster, error) {
 	for own := range slices.Chunk(addresses, ports) {
 		members = append(members, member{tool: ringraft, native: own[0], peer: own[1], resp: own[2], sentinel: own[3]})
 	}
-	return l.form(ctx, defaultGroups, members, "--resp-mode", "standalone", "--slots", "redis", "--memory", "1GiB", "--archive", archive)
+	flags = append(flags, "--resp-mode", "standalone", "--slots", "redis", "--memory", "1GiB", "--archive", archive)
+	return l.form(ctx, defaultGroups, members, flags...)
 }
 
 // startWithoutRewrites is startReplicated for a Redis that lets its log grow, see withoutRewrites.
@@ -67,8 +74,8 @@ func productionLoads() []measure {
 	)
 }
 
-func besideVolatileRedis() []measure {
-	return []measure{{"a full cache beside one replica and no AOF, 50 × 16", []string{opsPerS, leaderCPU, followerCPU}, readFullCache}}
+func besideVolatileRedis(name string) []measure {
+	return []measure{{name + " beside one replica and no AOF, 50 × 16", []string{opsPerS, leaderCPU, followerCPU}, readFullCache}}
 }
 
 func withKeyspaceEvents(m measure) measure {
