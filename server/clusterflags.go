@@ -42,7 +42,7 @@ func (c *Config) clusterFlags(since uint64) clusterFlags {
 }
 
 func (c *Config) hasClusterFlags() bool {
-	return c.RequirePass != "" || c.MaxMemory != 0 || c.MaxMemoryPolicy != "" || c.Databases != 0 || c.Compress
+	return c.RequirePass != "" || c.MaxMemory != 0 || c.MaxMemoryPolicy != "" || c.Databases != 0 || c.Compress || c.Cache
 }
 
 // firstUsers returns the users that RequirePass gives a cluster without any.
@@ -162,6 +162,7 @@ func (n *Node) applyFlags(isNew bool) error {
 			return err
 		}
 	}
+	n.warnOfIgnoredCache()
 	flags := n.redisFlags(*last, isNew)
 	since, err := n.applyEach(last.Since, flags...)
 	if err != nil {

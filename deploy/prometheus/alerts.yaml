@@ -62,6 +62,14 @@ groups:
         annotations:
           summary: Acknowledged writes were lost through an old copy of a disk
           description: The writes are not applied, but their entries are in the folder lost-writes on the node that cluster status names; review them, then remove the folder.
+      - alert: RingraftGroupReset
+        # A power cut also stops the scrapes, so the counter's increase could be missed.
+        expr: time() - max(ringraft_group_reset_timestamp_seconds > 0) < 1800
+        for: 15s
+        labels: {severity: warning}
+        annotations:
+          summary: A group was reset {{ $value | humanizeDuration }} ago, and has lost its keys
+          description: Most of its nodes have lost their power together. Expect more misses for a while. `ringraft cluster events` names the group. With an archive, `ringraft undo` can bring the keys back.
       - alert: RingraftDataLost
         expr: max(ringraft_problems{kind="data_lost"}) > 0
         for: 1m

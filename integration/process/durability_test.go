@@ -32,6 +32,11 @@ func losePower(n *livecluster.Node) {
 func setDurability(c *livecluster.Cluster, value string) {
 	c.T.Helper()
 	c.CommandLine().Want(nil, "cluster", "config", "set", "durability", value)
+	awaitUnsynced(c)
+}
+
+func awaitUnsynced(c *livecluster.Cluster) {
+	c.T.Helper()
 	for _, n := range c.Nodes {
 		suite.Eventually(c.T, n.ID+" writes without waiting for the disk", func() error {
 			_, err := os.Stat(filepath.Join(n.Data, "unsynced"))

@@ -136,3 +136,14 @@ func TestADaemonOutlivesItsCommand(t *testing.T) {
 	defer syscall.Kill(pid, syscall.SIGKILL)
 	s.expect("AUTH x => OK")
 }
+
+func TestAConfigurationWithoutPersistenceLearnsOfTheCache(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("input", "save \"\"\nappendonly no\n")
+	s.start("-").ready().prints("values do reach the disk")
+	s.expect("CONFIG GET on-data-loss => wait", "CONFIG GET maxmemory-policy => noeviction")
+	cache := newSite(t)
+	cache.start("--cache --maxmemory 64mb").ready()
+	cache.expect("CONFIG GET on-data-loss => reset", "CONFIG GET durability => os", "CONFIG GET maxmemory-policy => allkeys-lru")
+}

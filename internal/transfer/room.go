@@ -262,6 +262,8 @@ func CapacityAdvice(m placement.Map) string {
 	switch {
 	case !m.Settings.Automatic:
 		return "raise max-bytes"
+	case len(m.SmallVolumes()) > 0:
+		advice = "enlarge the nodes' volumes"
 	case m.MaxMemory() == m.Settings.MaxMemory:
 		advice = "raise maxmemory"
 	}

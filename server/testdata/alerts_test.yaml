@@ -93,3 +93,14 @@ tests:
         exp_samples:
           - {labels: '{alertname="RingraftManyForwardedRequests",job="bad"}', value: 1}
           - {labels: '{alertname="RingraftManyCrossGroupTransactions",job="bad"}', value: 1}
+  - interval: 1m
+    input_series:
+      # The nodes are down for five minutes.
+      - {series: 'ringraft_group_reset_timestamp_seconds{instance="bad"}', values: 0+0x10 _x5 950+0x100}
+    promql_expr_test:
+      - {expr: &reset 'sum by (alertname) (ALERTS{alertstate="firing",alertname="RingraftGroupReset"})', eval_time: 9m, exp_samples: []}
+      - expr: *reset
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RingraftGroupReset"}', value: 1}
+      - {expr: *reset, eval_time: 1h, exp_samples: []}

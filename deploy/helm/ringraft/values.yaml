@@ -16,9 +16,12 @@ scaleDown:
 initialNodes: 3
 # Replicas of each group, and groups. They count only when the cluster forms.
 replicas: 3
-groups: null # 1 with Sentinel if all nodes hold all data, otherwise 4. With maxBytes always 4
+groups: null # 1 with Sentinel or cache if all nodes hold all data, otherwise 4. With maxBytes always 4
 # How many replicas of each group hold its keys in memory, a majority at least. It counts only when the cluster forms.
 memoryCopies: null # all
+# The contents can be computed again: writes wait for no disk, and after a power cut of most nodes, the cluster serves again by itself,
+# empty. It counts only when the cluster forms.
+cache: false
 # Store all strings compressed. A change applies to the cluster when the first pod restarts.
 compress: false
 # How long a master may be silent before it is replaced, such as 3s. Raise it if pods stall. A crashed one is replaced at once.

@@ -43,5 +43,5 @@ func (line *commandLine) needsValue() bool {
 		return false
 	}
 	last := line.options[len(line.options)-1]
-	return len(last.args) == 0 && last.name != "save"
+	return len(last.args) == 0 && last.name != "save" && last.name != "cache"
 }

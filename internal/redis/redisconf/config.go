@@ -34,6 +34,7 @@ type Config struct {
 	Settings     map[string]string
 	NodeSettings map[string]int64
 	Files        DataFiles
+	Cache        bool // the flag of ringraft server
 
 	Renamed     map[string]string // the new names of commands, or ""; in lower case
 	MinReplicas int
@@ -128,6 +129,11 @@ func Load(args []string, stdin io.Reader) (*Config, error) {
 
 // Has reports whether a directive was given.
 func (c *Config) Has(name string) bool { return c.places[name] != "" }
+
+// LacksPersistence reports whether Redis would write nothing to disk. Without the directive save, it would write dumps.
+func (c *Config) LacksPersistence() bool {
+	return c.Has("save") && c.Files.SavePoints == "" && !c.Files.AppendOnly
+}
 
 // Errorf returns an error about a directive, with its file and line.
 func (c *Config) Errorf(name, format string, args ...any) error {

@@ -55,6 +55,7 @@ func appliedRows() []row {
 		apply("appendfilename", seeData, field(fileName, func(c *Config) *string { return &c.Files.AppendFile })),
 		apply("aof-load-truncated", seeData, field(yesOrNo, func(c *Config) *bool { return &c.Files.LoadTruncated })),
 
+		apply("cache", "Ringraft's own: it forms [a cache](cache.md). Without a value, it means yes", setCache),
 		apply("maxmemory", "the process's [memory](sizing.md) may allow less", setting("maxmemory", memorySize)),
 		apply("maxmemory-policy", "LRM becomes LRU", setting("maxmemory-policy", policy)),
 		apply("databases", "up to 1,024. There are at least 16", single(between(1, database.Count), setDatabases)),
@@ -75,6 +76,13 @@ func appliedRows() []row {
 		apply("syslog-ident", ownLog, field(text, func(c *Config) *string { return &c.Syslog.Ident })),
 		apply("syslog-facility", ownLog, field(facility, func(c *Config) *syslog.Priority { return &c.Syslog.Facility })),
 	}
+}
+
+func setCache(c *Config, d directive) error {
+	if len(d.args) == 0 {
+		d.args = []string{"yes"}
+	}
+	return field(yesOrNo, func(c *Config) *bool { return &c.Cache })(c, d)
 }
 
 const (

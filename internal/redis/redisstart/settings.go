@@ -93,7 +93,7 @@ func (s *settingSync) evictionForLoad(node startup.Node) func(context.Context) e
 // warnOfMemory tells if the node's memory allows less than the configuration.
 func (s *settingSync) warnOfMemory(node startup.Node) {
 	m := node.Map()
-	if wanted := m.Settings.MaxMemory; wanted > 0 && wanted < placement.MaxCapacity && m.MaxMemory() < wanted {
+	if wanted := m.Settings.MaxMemory; wanted > 0 && wanted < placement.MaxCapacity && m.MaxMemory() < wanted && len(m.SmallVolumes()) == 0 {
 		s.log.Warn("maxmemory does not fit into the process's memory, so this lower limit applies; raise that (RINGRAFT_MEMORY), or lower maxmemory",
 			"bytes", m.MaxMemory())
 	}

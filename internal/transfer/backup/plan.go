@@ -61,6 +61,12 @@ func (p *Plan) AddSettings() error {
 			p.note("the cluster keeps its %s %q; the backup has %s", s.Name, own, s.Value)
 			continue
 		}
+		if s.Name == placement.DataLossSetting { // a setting that loses data needs a decision for this cluster
+			if !p.next.Settings.ResetsGroups {
+				p.note("%s %s is not restored: if this cluster is a cache too, set it with ringraft cluster config set", s.Name, s.Value)
+			}
+			continue
+		}
 		if s.Name == placement.CompressSetting && !compat.At(p.next.FeatureLevel).Compression {
 			p.note("%s %s is not restored: it needs feature level %d", s.Name, s.Value, op.Compression)
 			continue

@@ -170,6 +170,7 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 	}
 	found = append(found, overcommitted(m)...)
 	found = append(found, smallDisks(answer)...)
+	found = append(found, cacheFindings(m, answer)...)
 	evicted := map[uint64]bool{}
 	for _, n := range answer {
 		for _, r := range n.Replicas {

@@ -48,11 +48,12 @@ Examples:
   ringraft dev --secure`,
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "nodes", Usage: "`NUMBER` of nodes, 1 to 9", Value: 3},
-			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "4; with --sentinel-port 1, if all nodes hold all data"},
+			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "4; with --sentinel-port or --cache 1, if all nodes hold all data"},
 			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
 			memoryCopiesFlag(),
 			&cli.BoolFlag{Name: "witness", Usage: "make the last node a witness, which holds no keys in memory"},
 			compressFlag(),
+			cacheFlag(),
 			leaderPlacementFlag(),
 			slotsFlag(),
 			&cli.BoolFlag{Name: "secure", Usage: "use TLS everywhere, with certificates in --data"},
@@ -118,8 +119,10 @@ func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
 	if cmd.CLI.IsSet("memory-copies") {
 		chosen = append(chosen, "--memory-copies", strconv.Itoa(cmd.CLI.Int("memory-copies")))
 	}
-	if cmd.CLI.Bool("compress") {
-		chosen = append(chosen, "--compress")
+	for _, flag := range []string{"compress", "cache"} {
+		if cmd.CLI.Bool(flag) {
+			chosen = append(chosen, "--"+flag)
+		}
 	}
 	if cmd.UsageErr != nil {
 		return nil, cmd.UsageErr

@@ -107,6 +107,9 @@ func (n *redisNode) settings() map[string]string {
 	if n.cfg.MaxMemory != 0 {
 		settings["maxmemory"] = strconv.FormatInt(n.cfg.MaxMemory, 10)
 	}
+	if n.cfg.Cache {
+		settings["maxmemory-policy"] = "allkeys-lru"
+	}
 	if n.cfg.MaxMemoryPolicy != "" {
 		settings["maxmemory-policy"] = n.cfg.MaxMemoryPolicy
 	}

@@ -43,6 +43,7 @@ The environment can set the flags of ringraft server, such as RINGRAFT_ARCHIVE.
 
 Examples:
   ringraft redis-server /etc/redis/redis.conf
+  ringraft redis-server /etc/redis/redis.conf --cache
   ringraft redis-server --port 6380 --dir /var/lib/redis --maxmemory 2gb`,
 		SkipFlagParsing: true,
 		Action:          func(c *cli.Context) error { return runRedisServer(c, con) },
@@ -110,6 +111,11 @@ func serverInvocation(parent *cli.Context, con *console.Console) (*console.Invoc
 }
 
 func serveAsRedis(ctx context.Context, cmd *console.Invocation, conf *redisconf.Config, process *redisProcess) error {
+	if conf.Has("cache") {
+		if err := cmd.CLI.Set("cache", strconv.FormatBool(conf.Cache)); err != nil {
+			return err
+		}
+	}
 	cfg, err := newServerConfig(cmd.CLI)
 	if err != nil {
 		return err
@@ -118,6 +124,10 @@ func serveAsRedis(ctx context.Context, cmd *console.Invocation, conf *redisconf.
 	warnOfUnknownVariables(cmd.Console, cfg.Logger)
 	if len(conf.Needless) > 0 {
 		cfg.Logger.Info("these directives are needless here, and have no effect", "directives", strings.Join(conf.Needless, " "))
+	}
+	if conf.LacksPersistence() && !cfg.Cache {
+		cfg.Logger.Info("this configuration has no persistence, but values do reach the disk, and each write waits for that; " +
+			"if they can be computed again, start a new cluster with --cache, whose writes go to the disk without a wait")
 	}
 	node := &redisNode{conf: conf, env: cmd.CLI, cfg: cfg, directives: redisconf.NewRuntime(conf, &process.logLevel)}
 	if err := node.configure(); err != nil {

@@ -181,6 +181,7 @@ spec:
             {{- $_ := set $env "RINGRAFT_RESP_CLUSTER" (printf "0.0.0.0:%s" (include "redisClusterPorts" .)) }}
             {{- end }}
             {{- with .Values.memoryCopies }}{{ $_ := set $env "RINGRAFT_MEMORY_COPIES" . }}{{ end }}
+            {{- if .Values.cache }}{{ $_ := set $env "RINGRAFT_CACHE" "true" }}{{ end }}
             {{- if .Values.compress }}{{ $_ := set $env "RINGRAFT_COMPRESS" "true" }}{{ end }}
             {{- with .Values.downAfter }}{{ $_ := set $env "RINGRAFT_DOWN_AFTER" . }}{{ end }}
             {{- with .Values.slots }}{{ $_ := set $env "RINGRAFT_SLOTS" . }}{{ end }}
