@@ -27,6 +27,8 @@ type Follow struct {
 	From   Cursor
 	Limit  int   // events, 1 to MaxKeys
 	Wait   int64 // how long the answer may take, in ms
+	// KeysOnly leaves out the values, so each event [WhySet] is Large. It needs the feature level LoadLeases.
+	KeysOnly bool
 }
 
 // EvictedKeys is a prefix for [Follow]. It asks for the events [WhyEvicted] of all keys, from a feed that no other change displaces.
@@ -111,6 +113,15 @@ func AppendEvent(b []byte, e *Event) []byte {
 	return e.At.Append(append(b, mpBin8, 16))
 }
 
+// AppendEventWithoutValue appends an encoded event as if its value were large.
+func AppendEventWithoutValue(b, event []byte) []byte {
+	r := reader{b: event[1:]}
+	e := Event{Key: r.bytes("key"), Why: Why(r.uint("why")), Version: r.uint("version"), Deadline: r.int("deadline")}
+	e.At = EventCursor(event)
+	e.Large = true
+	return AppendEvent(b, &e)
+}
+
 // EventKey returns the key of an encoded event.
 func EventKey(event []byte) []byte {
 	r := reader{b: event[1:]}
@@ -142,7 +153,14 @@ func DecodeEvents(detail []byte) (events []Event, err error) {
 	return events, err
 }
 
-func (Follow) Code() Code        { return CodeFollow }
+// Code depends on KeysOnly.
+func (o Follow) Code() Code {
+	if o.KeysOnly {
+		return CodeFollowKeys
+	}
+	return CodeFollow
+}
+
 func (Follow) NumSlots() int     { return 1 }
 func (o Follow) Slot(int) uint16 { return o.OnSlot }
 func (o Follow) Patience() int64 { return o.Wait }
@@ -165,7 +183,15 @@ func (o Follow) AppendTo(b []byte) []byte {
 	return appendInt(appendInt(b, int64(o.Limit)), o.Wait)
 }
 
-func (r *reader) follow() Op {
+func (r *reader) follow() Op { return r.followFields() }
+
+func (r *reader) followKeys() Op {
+	o := r.followFields()
+	o.KeysOnly = true
+	return o
+}
+
+func (r *reader) followFields() Follow {
 	return Follow{
 		OnSlot: r.slot("slot"), Key: r.bytes("key"), Prefix: r.bool("prefix"),
 		From: Cursor{r.uint("index"), r.uint("number")}, Limit: int(r.int("limit")), Wait: r.int("wait"),

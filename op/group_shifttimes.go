@@ -57,7 +57,7 @@ func shifterOf(kind RecordKind) func(s *recordShift, old Record) {
 	case ReceiptKind: // the deadline is from the sender's clock
 		return func(s *recordShift, old Record) { s.Deadline = old.Deadline }
 	case ClientLockKind, MediaKind, ClaimKind, AnswerKind, WatchKind, TicketKind, GuardKind, PageKind, InviteKind, FunctionKind,
-		EvictedKind, PieceKind, NamesKind, otherKind:
+		EvictedKind, PieceKind, NamesKind, LeaseKind, otherKind:
 		return func(*recordShift, Record) {}
 	}
 	return nil

@@ -45,7 +45,7 @@ func TestContradictionsNameTheirField(t *testing.T) {
 		"a value and a version":        {cond(op.Cond{Kind: op.CondValue, Version: 3, Value: []byte("v")}), "cond", "version"},
 		"nothing with a version":       {cond(op.Cond{Version: 3}), "cond", "version"},
 		"version 0":                    {cond(ifVersion(0)), "cond", "absent"},
-		"an unknown kind":              {cond(op.Cond{Kind: op.CondUnwritten + 1}), "cond", "unknown"},
+		"an unknown kind":              {cond(op.Cond{Kind: op.CondLease + 1}), "cond", "unknown"},
 		"a question without words":     {cond(op.Cond{Kind: op.CondAnswer}), "cond", "question"},
 		"a question with many answers": {cond(op.Cond{Kind: op.CondAnswer, Question: &op.Question{Name: []byte("hgetall")}}), "cond", "single answer"},
 		"a question with no answer":    {cond(op.Cond{Kind: op.CondAnswer, Question: &op.Question{Name: []byte("llen"), Min: &six, Max: &five}}), "cond", "over max"},

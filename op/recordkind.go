@@ -53,6 +53,7 @@ const (
 	PieceKind    // see Staged and LockPrefixes
 	NamesKind    // see EventNames
 	ReceiptKind  // of the results of Redis commands that a node has forwarded
+	LeaseKind    // of load leases, see load_lease.go
 	otherKind    // of a letter that this version does not know
 )
 
@@ -96,6 +97,7 @@ var kindTraits = [...]KindTraits{
 	PieceKind:      0,
 	NamesKind:      0,
 	ReceiptKind:    Rationed,
+	LeaseKind:      Rationed,
 	otherKind:      Rationed | Restorable,
 }
 
@@ -103,7 +105,7 @@ var kindTraits = [...]KindTraits{
 func (k RecordKind) Has(all KindTraits) bool { return kindTraits[k]&all == all }
 
 // kindLetters are the letters of the kinds from MediaKind on. Each stands for one kind for ever. The high databases have taken @.
-const kindLetters = "tcawolgrmpxifenudqvskj"
+const kindLetters = "tcawolgrmpxifenudqvskjy"
 
 // attachedPrefix is what the keys of attached records start with. The slot, big-endian, the
 // kind's letter and the name follow.

@@ -21,7 +21,7 @@ func TestAttachedRecordStandsInTheSlotThatItsKeyNames(t *testing.T) {
 // TestKindsKeepTheirLetters: logs and snapshots hold them.
 func TestKindsKeepTheirLetters(t *testing.T) {
 	t.Parallel()
-	letters := map[RecordKind]byte{EvictedKind: 'v', MediaKind: 't', ClaimKind: 'c', AnswerKind: 'a', WatchKind: 'w', TicketKind: 'o', LockKind: 'l', GuardKind: 'g', LimitKind: 'r', TermKind: 'm', PageKind: 'p', GhostKind: 'x', InviteKind: 'i', FunctionKind: 'f', EventKind: 'e', OutboxKind: 'n', ReaderKind: 'u', DeliveryKind: 'd', QueueKind: 'q', PieceKind: 's', NamesKind: 'k', ReceiptKind: 'j'}
+	letters := map[RecordKind]byte{EvictedKind: 'v', MediaKind: 't', ClaimKind: 'c', AnswerKind: 'a', WatchKind: 'w', TicketKind: 'o', LockKind: 'l', GuardKind: 'g', LimitKind: 'r', TermKind: 'm', PageKind: 'p', GhostKind: 'x', InviteKind: 'i', FunctionKind: 'f', EventKind: 'e', OutboxKind: 'n', ReaderKind: 'u', DeliveryKind: 'd', QueueKind: 'q', PieceKind: 's', NamesKind: 'k', ReceiptKind: 'j', LeaseKind: 'y'}
 	if len(letters) != len(kindLetters) {
 		t.Errorf("%d kinds have letters, want %d", len(kindLetters), len(letters))
 	}

@@ -40,6 +40,9 @@ func isOn[S any](p partialState, method func(S) bool) bool {
 	return ok && method(s)
 }
 
+// HasLease is false, because only the groups of this module end leases.
+func (p partialState) HasLease([]byte) bool { return false }
+
 func (p partialState) SlotHash() Hash {
 	if s, ok := p.state.(interface{ SlotHash() Hash }); ok {
 		return s.SlotHash()

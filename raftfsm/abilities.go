@@ -93,6 +93,7 @@ func (s *state) EvictDownTo(keep int64, spareLong bool, owner []byte) bool {
 func (s *state) Flush(o op.Flush) bool {
 	databases := database.Set{Low: o.Databases, High: o.HighDatabase}
 	s.breakPrefixLocks(databases)
+	s.records.endLeasesIn(databases)
 	s.records.retireDictionariesOf(databases)
 	return s.flushes.Flush(o)
 }

@@ -32,6 +32,7 @@ type flushLog struct {
 // NoteFlush applies the operation of this name.
 func (s *state) NoteFlush(o op.NoteFlush) {
 	s.flushes.logFlush(Flush{Databases: o.Databases, HighDatabase: o.HighDatabase, KeyByKey: true})
+	s.records.endLeasesIn(database.Set{Low: o.Databases, High: o.HighDatabase})
 }
 
 func (fl *flushes) logFlush(flush Flush) {

@@ -143,7 +143,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "jobunheard", what: "Workers that wait do not hear of a new job.",
-		edits: []edit{{"case op.QueueKind:\n\t\trs.feed.Waits.Changed(old.Key, hash)\n", ""}},
+		edits: []edit{{`case op.QueueKind, op.LeaseKind:`, `case op.LeaseKind:`}},
 		nets:  []net{{"TestANewJobWakesThoseWhoWait"}},
 	},
 	{

@@ -81,6 +81,7 @@ type Facts struct {
 	Ceiling           bool `since:"60"` // a full cache can evict for more replicas
 	Compression       bool `since:"60"` // compressed strings, their dictionaries, and the setting and rule option compress
 	Resets            bool `since:"60"` // the setting on-data-loss, and the map has the voters of aborted moves
+	LoadLeases        bool `since:"60"` // the operations on load leases, and feeds without values
 	Bonus             bool `since:"60"` // records get the memory that the allocator's rounding leaves
 }
 

@@ -34,6 +34,9 @@ func KindsAt(level uint64) []string {
 	if level >= op.RemoteGroups {
 		kinds = append(kinds, "receipt")
 	}
+	if level >= op.LoadLeases {
+		kinds = append(kinds, "lease")
+	}
 	switch {
 	case level >= op.LargeTransactions:
 		kinds = append(kinds, "piece")
@@ -51,6 +54,7 @@ func kindName(kind op.RecordKind) string {
 		op.LimitKind: "limit", op.TermKind: "term", op.PageKind: "page", op.GhostKind: "ghost", op.InviteKind: "invite",
 		op.FunctionKind: "function", op.EventKind: "event", op.OutboxKind: "outbox", op.ReaderKind: "reader",
 		op.DeliveryKind: "delivery", op.QueueKind: "queue", op.EvictedKind: "evicted", op.PieceKind: "piece", op.ReceiptKind: "receipt",
+		op.LeaseKind: "lease",
 	}[kind]
 }
 

@@ -184,6 +184,7 @@ func (s *Slot) Corrected() bool { return s.Switches().Corrected }
 
 func (s *Slot) Workspace() *op.Workspace       { return nil }
 func (s *Slot) PageBytes(uint16, uint64) int64 { return 0 }
+func (s *Slot) HasLease([]byte) bool           { return false }
 func (s *Slot) EvictsAllKeys([]byte) bool      { return false }
 func (s *Slot) AcceptsAnyLock([]byte) bool     { return false }
 func (s *Slot) KeptBytes([]byte) int64         { return 0 }

@@ -71,6 +71,8 @@ type Options struct {
 	// even if it has no session. It is set to true if an attempt before the last may have been
 	// applied. If it is nil, such an operation is not repeated after an unknown outcome.
 	Harmless *bool
+	// NoSession sends a write without a number, and repeats it like a harmless one. So it needs no session.
+	NoSession bool
 	// Doubted is set to true if an attempt got no answer, and may still be applied, even if a later one was answered. It may be nil.
 	Doubted *bool
 	// Fence is the lock under which the operation is done. nil is none.

@@ -17,6 +17,8 @@ type Reader[Hash, GroupClock, Workspace any] interface {
 	Workspace() *Workspace
 	// PageBytes returns the logical bytes of a collection's pages, or 0 if op.Stat does not count them here.
 	PageBytes(slot uint16, id uint64) int64
+	// HasLease reports whether a key has a load lease, which may have expired. Only a group has any, see op.ClaimLoads.
+	HasLease(key []byte) bool
 }
 
 // Writer is what a write may ask to find out how much room it needs.

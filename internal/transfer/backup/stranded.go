@@ -110,6 +110,7 @@ func (v outboxView) Now() int64                     { return v.now }
 func (v outboxView) SlotHash() op.Hash              { return op.XXHash }
 func (v outboxView) Clock() op.GroupClock           { return op.GroupClock{} }
 func (v outboxView) Workspace() *op.Workspace       { return nil }
+func (v outboxView) HasLease([]byte) bool           { return false }
 func (v outboxView) PageBytes(uint16, uint64) int64 { return 0 }
 
 func (v outboxView) Switches() compat.Switches {

@@ -233,9 +233,12 @@ func (f *Feed) events(o op.Follow, end op.Cursor) op.Events {
 			if !o.Matches(op.EventKey(event)) {
 				continue
 			}
-			if head&compressedEvent != 0 {
+			switch {
+			case o.KeysOnly:
+				found.Encoded = op.AppendEventWithoutValue(found.Encoded, event)
+			case head&compressedEvent != 0:
 				found.Encoded = chunk.appendPlainEvent(found.Encoded, event)
-			} else {
+			default:
 				found.Encoded = append(found.Encoded, event...)
 			}
 			n++

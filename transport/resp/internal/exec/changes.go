@@ -23,6 +23,9 @@ func (t *Tx) changes() (txn op.Txn) {
 		if txn.Then = t.appendEvents(txn.Then, e); e.written {
 			txn.Then = t.appendChange(txn.Then, e)
 		}
+		if e.endsLease() {
+			txn.Then = append(txn.Then, op.Delete{Key: t.SlotHash().LeaseKey(e.key)})
+		}
 	}
 	txn.Then = append(txn.Then, t.attached...)
 	for _, receipt := range t.receipts {
@@ -51,6 +54,9 @@ func HasVersion(version uint64) op.Cond {
 func (e *entry) condition() op.Cond {
 	if e.slotVersion != 0 {
 		return op.Cond{Kind: op.CondUnwritten, Version: e.slotVersion}
+	}
+	if e.requiresNoLease() {
+		return op.Cond{Kind: op.CondLease}
 	}
 	return HasVersion(e.stored.Version)
 }

@@ -136,6 +136,7 @@ func (t *Tx) put(key []byte, rec op.Record) {
 func (t *Tx) Remove(key []byte) bool {
 	e := t.load(key)
 	existed := e.present
+	e.deleted = true
 	if existed {
 		t.replace(e, op.Record{}, false)
 	}
@@ -190,10 +191,11 @@ func (r *records) Room(int64, op.Ration) *op.Error   { return nil }
 func (r *records) Peek(key []byte) (op.Record, bool) { return r.Lookup(key) }
 func (r *records) Remove(key []byte) (uint64, bool)  { return 0, (*Tx)(r).Remove(key) }
 
-// A Tx passes its workspace to each command, and leaves sizes and eviction to the commit.
+// A Tx passes its workspace to each command, and leaves sizes, leases and eviction to the commit.
 
 func (r *records) Workspace() *op.Workspace       { return nil }
 func (r *records) PageBytes(uint16, uint64) int64 { return 0 }
+func (r *records) HasLease([]byte) bool           { return false }
 func (r *records) EvictsAllKeys([]byte) bool      { return false }
 func (r *records) AcceptsAnyLock([]byte) bool     { return false }
 func (r *records) KeptBytes([]byte) int64         { return 0 }

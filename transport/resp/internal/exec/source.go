@@ -47,6 +47,7 @@ type found struct {
 	op.Record
 	now    int64 // of the replica
 	copied int   // bytes of memory that it takes here
+	leased bool  // it is absent, and somebody loads it
 }
 
 func (x *Executor) newSource() *source {
@@ -119,6 +120,9 @@ func (s *source) lookIn(v op.View) {
 	} else {
 		s.found.Record, _ = v.Lookup(s.key)
 	}
+	if leases, isGroup := v.(leaseReader); isGroup && s.found.Version == 0 {
+		s.found.leased = leases.HasLease(s.key)
+	}
 	if s.pageKey != nil {
 		page, _ := v.Lookup(s.pageKey)
 		s.found.Value = page.Value
@@ -185,6 +189,7 @@ func (s *source) inspected(res *op.Result) found {
 		Value: res.Value, Version: res.Version, Sticky: res.Number == op.InspectedSticky,
 		Tree: res.Number == op.InspectedTree, Protected: res.Number == op.InspectedProtected || res.Number == op.InspectedTree,
 	}}
+	f.leased = res.Number == op.InspectedLease
 	if len(res.Next) >= 8 {
 		f.now = int64(binary.BigEndian.Uint64(res.Next))
 	}

@@ -44,7 +44,8 @@ func (j *Job) avoidsLeases() bool { return j.Level == op.Linearizable }
 
 // onlyRead reports whether the commit would have nothing but compares.
 func (t *Tx) onlyRead() bool {
-	return len(t.attached)+len(t.receipts) == 0 && !slices.ContainsFunc(t.entries, func(e *entry) bool { return e.written || e.events != nil })
+	changes := func(e *entry) bool { return e.written || e.events != nil || e.endsLease() }
+	return len(t.attached)+len(t.receipts) == 0 && !slices.ContainsFunc(t.entries, changes)
 }
 
 // watchesAbsentKey reports whether the run relies on [Tx.RequireUnwritten]. The replica here has vouched for that key, so it must be current.
@@ -91,7 +92,7 @@ func (t *Tx) readAgain(ctx context.Context) bool {
 			return false
 		}
 		found := s.view(ctx, e.key, nil, 0)
-		if !found || s.found.Version != e.stored.Version {
+		if !found || s.found.Version != e.stored.Version || s.found.leased && e.requiresNoLease() {
 			return false
 		}
 		e.stamp = stamp

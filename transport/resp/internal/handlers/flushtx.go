@@ -27,6 +27,9 @@ func (f *flusher) runIn(tx *exec.Tx) error {
 	if err == nil {
 		err = f.note(tx.Context())
 	}
+	if err == nil { // the note has ended all load leases. Their values may have arrived just before
+		err = f.removeAllIn(tx)
+	}
 	if err != nil {
 		tx.Abort(op.Unavailable("the flush has failed, and nothing was written: %v", err)) // the executor tries again
 	}

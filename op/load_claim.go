@@ -1,0 +1,125 @@
+package op
+
+import "cmp"
+
+// ClaimLoads takes the load leases of keys of one group. It gets none for a key that has a usable value, or whose lease belongs to another
+// owner. Result: Items has one item per key. Its Version is the token of the lease, or 0.
+type ClaimLoads struct {
+	Loads []Load
+	Owner uint64 // random, and new for each claim
+	TTL   int64  // of the leases, in ms
+}
+
+func (ClaimLoads) Code() Code           { return CodeClaimLoads }
+func (o ClaimLoads) NumSlots() int      { return len(o.Loads) }
+func (o ClaimLoads) Slot(i int) uint16  { return SlotOf(o.Loads[i].Key) }
+func (o ClaimLoads) KeyAt(i int) []byte { return o.Loads[i].Key }
+func (ClaimLoads) MayIdle() bool        { return true }
+
+func (o ClaimLoads) Check(l Limits) *Error {
+	return cmp.Or(checkKeys(keysOfLoads(o.Loads), l), checkLeaseOwner(o.Owner), checkMillis("ttl", o.TTL, MinLease, MaxLoadLease))
+}
+
+func (o ClaimLoads) AppendTo(b []byte) []byte {
+	return appendInt(appendUint(appendLoads(b, o.Loads), o.Owner), o.TTL)
+}
+
+func (r *reader) claimLoads() Op {
+	return ClaimLoads{Loads: r.loads(), Owner: r.uint("owner"), TTL: r.int("ttl")}
+}
+
+// look returns the tokens that the owner has already, and the positions of the keys that need a new lease.
+func (o ClaimLoads) look(v View) (res Result, free []int) {
+	res.Items = make([]Item, len(o.Loads))
+	for i, l := range o.Loads {
+		rec, found := lookupStored(v, l.Key)
+		lease := leaseOf(v, l.Key)
+		switch {
+		case rec.isCollection():
+			return Fail(ErrWrongType), nil
+		case !l.isNeeded(rec, found):
+		case lease.token == 0:
+			free = append(free, i)
+		case lease.owner == o.Owner:
+			res.Items[i].Version = lease.token
+		}
+	}
+	return res, free
+}
+
+// Idle answers a claim that needs no new lease.
+func (o ClaimLoads) Idle(v View) (Result, bool) {
+	res, free := o.look(v)
+	return res, len(free) == 0
+}
+
+func (o ClaimLoads) Apply(s State) Result {
+	if err := o.Check(Limits{}); err != nil {
+		return Fail(err) // a log must not hold it
+	}
+	res, free := o.look(s)
+	for _, i := range free {
+		token, err := o.grant(s, o.Loads[i].Key)
+		if err != nil {
+			return Fail(err) // the owner releases the earlier ones
+		}
+		res.Items[i].Version = token
+	}
+	return res
+}
+
+// grant returns 0 if another key of the claim has taken the same record.
+func (o ClaimLoads) grant(s State, key []byte) (token uint64, err *Error) {
+	if leaseOf(s, key).token != 0 {
+		return 0, nil
+	}
+	token = s.LastVersion(hashOf(s).SlotOf(key)) + 1
+	rec := Record{Value: encodeLease(o.Owner, token, key), Deadline: s.Now() + o.TTL, Protected: true, Rationed: true}
+	_, _, err = s.Store(hashOf(s).LeaseKey(key), rec)
+	return token, err
+}
+
+// RenewLoads extends or releases the load leases that an owner has for keys of one group. Result: Items has one item per key. Its Version is
+// the token of the lease, or 0 if the owner had none any more.
+type RenewLoads struct {
+	Keys  [][]byte
+	Owner uint64
+	TTL   int64 // from now on, in ms; 0 releases the leases
+}
+
+func (RenewLoads) Code() Code           { return CodeRenewLoads }
+func (o RenewLoads) NumSlots() int      { return len(o.Keys) }
+func (o RenewLoads) Slot(i int) uint16  { return SlotOf(o.Keys[i]) }
+func (o RenewLoads) KeyAt(i int) []byte { return o.Keys[i] }
+
+func (o RenewLoads) Check(l Limits) *Error {
+	return cmp.Or(checkKeys(o.Keys, l), checkLeaseOwner(o.Owner), checkMillis("ttl", o.TTL, 0, MaxLoadLease))
+}
+
+func (o RenewLoads) AppendTo(b []byte) []byte {
+	return appendInt(appendUint(appendKeys(b, o.Keys), o.Owner), o.TTL)
+}
+
+func (r *reader) renewLoads() Op {
+	return RenewLoads{Keys: r.keys(), Owner: r.uint("owner"), TTL: r.int("ttl")}
+}
+
+func (o RenewLoads) Apply(s State) Result {
+	if err := o.Check(Limits{}); err != nil {
+		return Fail(err) // a log must not hold it
+	}
+	items := make([]Item, len(o.Keys))
+	for i, key := range o.Keys {
+		lease := leaseOf(s, key)
+		if lease.owner != o.Owner {
+			continue
+		}
+		items[i].Version = lease.token
+		if o.TTL == 0 {
+			s.Remove(hashOf(s).LeaseKey(key))
+		} else {
+			s.Amend(hashOf(s).LeaseKey(key), s.Now()+o.TTL, true)
+		}
+	}
+	return Result{Items: items}
+}
