@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/cacheaside"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -15,11 +16,12 @@ import (
 type Client struct {
 	cfg    Config
 	caller *caller.Caller
-	seen   *caller.Seen  // what the answers to this client have shown
-	fence  *caller.Fence // see Under; nil is none
-	user   *access.User  // of a client within a node
-	loads  *coming       // see GetOrLoad
-	sums   *sums         // see Counter
+	seen   *caller.Seen        // what the answers to this client have shown
+	fence  *caller.Fence       // see Under; nil is none
+	user   *access.User        // of a client within a node
+	aside  *cacheaside.Cluster // has the near caches
+	loads  *cacheaside.Loads   // see GetOrLoad
+	sums   *sums               // see Counter
 }
 
 // New asks the endpoints for the cluster map, one after another, and returns a client of that
@@ -61,7 +63,7 @@ func open(ctx context.Context, cfg Config, connect func(context.Context, string)
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{cfg: cfg, caller: cluster, seen: new(caller.Seen), loads: new(coming), sums: new(sums)}
+	c := newClient(cfg, cluster, new(caller.Seen), nil)
 	if cfg.SessionToken != "" {
 		if err := c.AdoptToken(cfg.SessionToken); err != nil {
 			c.Close()
@@ -74,13 +76,23 @@ func open(ctx context.Context, cfg Config, connect func(context.Context, string)
 // Within returns a client that uses the caller of a node for a user. It shares what seen has seen. The fronts of a node use
 // it. Do not close it.
 func Within(cluster *caller.Caller, seen *caller.Seen, user *access.User) *Client {
-	return &Client{caller: cluster, seen: seen, user: user, loads: new(coming), sums: new(sums)}
+	return newClient(Config{}, cluster, seen, user)
+}
+
+func newClient(cfg Config, cluster *caller.Caller, seen *caller.Seen, user *access.User) *Client {
+	c := &Client{cfg: cfg, caller: cluster, seen: seen, user: user, sums: new(sums)}
+	c.aside = &cacheaside.Cluster{Caller: cluster, Seen: seen, User: user}
+	c.loads = cacheaside.NewLoads(c.aside, cacheaside.LoadConfig{Report: c.logLoadError})
+	return c
 }
 
 // Close ends all calls in flight. They fail with ErrUnavailable, or with ErrUnknownOutcome if they are writes that may
 // have been applied. Close waits for the goroutines of the client. It may be called again. It does not release locks.
 // They stay until their leases expire.
-func (c *Client) Close() error { return c.caller.Close() }
+func (c *Client) Close() error {
+	defer c.loads.Close()
+	return c.caller.Close()
+}
 
 // EndSessions ends the sessions in which this client writes. Otherwise the cluster keeps them for
 // [Config].SessionTTL. Short-lived programs should call it before Close. Later writes open new
@@ -100,6 +112,7 @@ func (c *Client) do(ctx context.Context, o op.Op, level Level) (op.Result, error
 		return op.Result{}, err
 	}
 	res := c.caller.Do(ctx, o, c.options(level))
+	c.aside.Sent(o)
 	if res.Err != nil {
 		return op.Result{}, failure(res.Err)
 	}

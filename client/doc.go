@@ -18,7 +18,7 @@
 //
 //   - One key: [Client.Get], [Client.Set], [Client.Delete], [Client.Expire], [Client.Add].
 //   - Many keys: [Client.GetMany], [Client.SetMany], [Client.DeleteMany], [Client.Scan].
-//   - Caching: [Client.GetOrLoad], [Client.Near].
+//   - Caching: package cache, or for plain bytes [Client.GetOrLoad] and [Client.Near].
 //   - Collections: [Client.HashAt], [Client.ListAt], [Client.SetAt], [Client.SortedSetAt], [Client.StreamAt].
 //   - Atomic changes: [Client.Update], [Client.Txn].
 //   - Coordination: [Client.WithLock], [Client.Once], [Client.Take], [Client.Watch].
@@ -111,7 +111,7 @@
 //   - [Client.Watch] follows the changes of keys. [Client.OutboxAt] has events that are written
 //     together with changes.
 //
-// The packages queue, saga and reconcile build on these.
+// The packages cache, queue, saga and reconcile build on these.
 //
 // # Popular keys
 //

@@ -114,9 +114,10 @@ func TestALoadedValueReplacesNoNewerOne(t *testing.T) {
 		meanwhile client.Op
 		want      string
 	}{
-		"missing": {false, client.SetOp("missing", []byte("newer")), "newer"},
-		"stale":   {true, client.SetOp("stale", []byte("newer")), "newer"},
-		"deleted": {true, client.DeleteOp("deleted"), ""},
+		"missing":     {false, client.SetOp("missing", []byte("newer")), "newer"},
+		"stale":       {true, client.SetOp("stale", []byte("newer")), "newer"},
+		"never there": {false, client.DeleteOp("never there"), ""},
+		"deleted":     {true, client.DeleteOp("deleted"), ""},
 	} {
 		if test.stale {
 			if _, err := c.Set(t.Context(), key, []byte("stale"), client.WithTTL(time.Hour)); err != nil {
@@ -132,6 +133,18 @@ func TestALoadedValueReplacesNoNewerOne(t *testing.T) {
 		}
 		if v, err := c.Get(t.Context(), key); string(v.Bytes) != test.want {
 			t.Errorf("%s: the key has %q, %v, want %q", key, v.Bytes, err, test.want)
+		}
+	}
+}
+
+func TestAStaleValueServesIfItsRefreshFails(t *testing.T) {
+	t.Parallel()
+	_, c := startLocal(t, server.LocalConfig{})
+	must[uint64](t)(c.Set(t.Context(), "k", []byte("stale"), client.WithTTL(time.Hour)))
+	failing := client.Loader{TTL: time.Hour, Stale: time.Hour, Load: func(context.Context) ([]byte, error) { return nil, errors.New("down") }}
+	for range 3 {
+		if v, err := c.GetOrLoad(t.Context(), "k", failing); err != nil || string(v.Bytes) != "stale" {
+			t.Errorf("got %q, %v; want the stale value", v.Bytes, err)
 		}
 	}
 }

@@ -39,7 +39,9 @@ func (c *Client) DeleteMany(ctx context.Context, keys []string, opts ...WriteOpt
 	if invalid != nil {
 		return nil, invalid
 	}
-	return c.onKeys(ctx, keys, Local, func(keys [][]byte) op.Op { return op.MDelete{Keys: keys, Cond: o.cond} })
+	results, err := c.onKeys(ctx, keys, Local, func(keys [][]byte) op.Op { return op.MDelete{Keys: keys, Cond: o.cond} })
+	c.noteWrites(results)
+	return results, err
 }
 
 func (c *Client) onKeys(ctx context.Context, keys []string, level Level, newOp func([][]byte) op.Op) ([]Result, error) {
@@ -62,9 +64,17 @@ func (c *Client) SetMany(ctx context.Context, pairs []Pair, opts ...WriteOption)
 	for i, p := range pairs {
 		all[i] = op.Pair{Key: []byte(p.Key), Value: p.Value}
 	}
-	return c.onPairs(ctx, all, Local, func(batch []op.Pair) op.Op {
+	results, err := c.onPairs(ctx, all, Local, func(batch []op.Pair) op.Op {
 		return op.MSet{Pairs: batch, TTL: o.ttl, Protect: o.has(protected), Cond: o.cond}
 	})
+	c.noteWrites(results)
+	return results, err
+}
+
+func (c *Client) noteWrites(results []Result) {
+	for i := range results {
+		c.aside.Wrote(results[i].Key)
+	}
 }
 
 // onPairs does an operation on many keys, and returns what became of each.

@@ -81,6 +81,7 @@ type Resolution struct {
 // the error matches ErrUnknownOutcome. That also happens if ctx ends first, or if the user may not repeat the write.
 func (c *Client) Resolve(ctx context.Context, t Ticket) (Resolution, error) {
 	o, res := c.caller.Resolve(ctx, caller.Ticket(t), c.options(Local))
+	c.aside.Sent(o)
 	if fenced, ok := o.(op.Fenced); ok {
 		o = fenced.Op
 	}

@@ -1,4 +1,4 @@
-package client
+package cacheaside
 
 import "testing"
 
@@ -9,8 +9,8 @@ func TestKeptValuesAreUsedUntilTheirTime(t *testing.T) {
 	s.most = 1 << 20
 	g := new(nearGroup)
 	g.until.set(100, 1100)
-	s.put("k", &nearValue{found: true, group: g})
-	s.put("ends", &nearValue{found: true, group: g, ends: 50})
+	s.put("k", &nearValue{found: true, group: g}, 0)
+	s.put("ends", &nearValue{found: true, group: g, ends: 50}, 0)
 	for _, tt := range []struct {
 		key             string
 		monotonic, wall int64
@@ -25,5 +25,18 @@ func TestKeptValuesAreUsedUntilTheirTime(t *testing.T) {
 	g.until.set(0, 0)
 	if s.find("k", 1, 1) != nil {
 		t.Error("it is used after changes were missed")
+	}
+}
+
+func TestAReadThatOverlapsAnOwnWriteIsNotKept(t *testing.T) {
+	t.Parallel()
+	s := nearShard{most: 1 << 20}
+	g := new(nearGroup)
+	g.until.set(100, 100)
+	before := s.ownWrites.Load()
+	s.noteOwnWrite("k")
+	s.put("k", &nearValue{found: true, group: g}, before)
+	if s.find("k", 1, 1) != nil {
+		t.Error("the value from before the write is kept")
 	}
 }

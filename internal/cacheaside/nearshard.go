@@ -1,4 +1,4 @@
-package client
+package cacheaside
 
 import (
 	"hash/maphash"
@@ -16,7 +16,9 @@ type nearShard struct {
 	values map[string]*nearValue
 	bytes  int
 	most   int
-	_      [64]byte // so that threads do not share a line of the processor's cache
+	// ownWrites counts the client's writes of these keys. A read that overlaps one is not kept. It changes under mu.
+	ownWrites atomic.Uint64
+	_         [64]byte // so that threads do not share a line of the processor's cache
 }
 
 // nearValue is a value, or that there is none. Only its time of use changes.
@@ -38,10 +40,8 @@ const (
 	nearSample = 8
 )
 
-var nearSeed = maphash.MakeSeed()
-
 func (n *Near) shardOf(key string) *nearShard {
-	return &n.shards[maphash.String(nearSeed, key)%nearShards]
+	return &n.shards[maphash.String(n.seed, key)%nearShards]
 }
 
 // find returns the value of a key if it may be used at a time.
@@ -58,22 +58,23 @@ func (s *nearShard) find(key string, monotonic, wall int64) *nearValue {
 	return x
 }
 
-func (x *nearValue) answer(monotonic int64) (Value, error) {
-	if !x.found {
-		return Value{}, ErrNotFound
-	}
-	v := Value{Bytes: x.bytes, Version: x.version}
+func (x *nearValue) entry(monotonic int64) Entry {
+	v := Entry{Bytes: x.bytes, Version: x.version, Found: x.found}
 	if x.ends != 0 {
 		v.TTL = max(time.Duration(x.ends-monotonic).Truncate(time.Millisecond), time.Millisecond)
 	}
-	return v, nil
+	return v
 }
 
 func costOf(key string, x *nearValue) int { return nearCost + len(key) + len(x.bytes) }
 
-func (s *nearShard) put(key string, x *nearValue) {
+// put takes the count of own writes from before the read.
+func (s *nearShard) put(key string, x *nearValue, ownWrites uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.ownWrites.Load() != ownWrites {
+		return
+	}
 	s.removeLocked(key)
 	cost := costOf(key, x)
 	if cost > s.most {
@@ -96,7 +97,8 @@ func (s *nearShard) evictLocked() {
 		if looked == 0 || x.used.Load() < s.values[oldest].used.Load() {
 			oldest = key
 		}
-		if looked++; looked == nearSample {
+		looked++
+		if looked == nearSample {
 			break
 		}
 	}
@@ -112,6 +114,13 @@ func (s *nearShard) change(key string, version uint64) {
 	}
 }
 
+func (s *nearShard) noteOwnWrite(key string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ownWrites.Add(1)
+	s.removeLocked(key)
+}
+
 func (s *nearShard) removeAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,8 +134,8 @@ func (s *nearShard) removeLocked(key string) {
 	}
 }
 
-// Bytes returns how much memory the values take.
-func (n *Near) Bytes() (sum int) {
+// Size returns how many bytes the entries take.
+func (n *Near) Size() (sum int) {
 	for i := range n.shards {
 		s := &n.shards[i]
 		s.mu.RLock()
