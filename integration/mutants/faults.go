@@ -28,7 +28,7 @@ var agreement = net{"TestReplicasAgreeWhateverBecomesOfTheirDisks"}
 var freshReads = net{"TestSimFreshReadsAreNeverOld", "TestSimReplicasWithLeasesAskNobody"}
 
 // faults are those that the tests must catch, by subject: each faults_*.go has some.
-var faults = slices.Concat(writeFaults, readFaults, lockFaults, workFaults, counterFaults, memberFaults, startFaults, nodeFaults, archiveFaults, reuseFaults, compressionFaults, resetFaults)
+var faults = slices.Concat(writeFaults, readFaults, lockFaults, workFaults, counterFaults, memberFaults, startFaults, nodeFaults, archiveFaults, reuseFaults, compressionFaults, resetFaults, loadFaults)
 
 // needs returns a test that must catch f and is among those, if there is one.
 func (f fault) needs(tests map[string]bool) (name string, ok bool) {

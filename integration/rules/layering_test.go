@@ -159,9 +159,11 @@ func testMayImport(folder, imported string) bool {
 	case "internal/certs":
 		return folder == "internal/stream"
 	case "server":
-		return slices.Contains([]string{"client", "bench", "queue", "reconcile", "saga", "internal/transfer/undo"}, folder)
+		return slices.Contains([]string{"client", "cache", "bench", "queue", "reconcile", "saga", "internal/transfer/undo"}, folder)
 	case "client":
 		return folder == "server"
+	case "access":
+		return folder == "cache"
 	}
 	return false
 }

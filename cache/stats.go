@@ -1,0 +1,35 @@
+package cache
+
+import "sync/atomic"
+
+// Stats are the counts of one [Cache] since [New]. Each key of a read is either a hit or a miss, unless its read is refused.
+type Stats struct {
+	Hits      uint64 // keys that had a value, or a cached "not found"
+	NearHits  uint64 // the hits that sent no request
+	StaleHits uint64 // the hits that were past their TTL
+	Misses    uint64 // keys that needed a load, by this caller or by another one
+	Bypasses  uint64 // the misses that the cluster did not answer
+
+	Loads      uint64 // calls of a loader, with refreshes
+	LoadErrors uint64 // those that panicked, or returned another error than ErrNotFound
+
+	Errors uint64 // calls of Config.OnError, refused reads, and failures of Set and Delete
+}
+
+type counters struct {
+	clusterHits, nearHits, staleHits atomic.Uint64
+	misses, bypasses                 atomic.Uint64
+	loads, loadErrors                atomic.Uint64
+	errors                           atomic.Uint64
+}
+
+// Stats returns the present counts.
+func (c *Cache[V]) Stats() Stats {
+	n := &c.counters
+	nearHits := n.nearHits.Load()
+	return Stats{
+		Hits: nearHits + n.clusterHits.Load(), NearHits: nearHits, StaleHits: n.staleHits.Load(),
+		Misses: n.misses.Load(), Bypasses: n.bypasses.Load(),
+		Loads: n.loads.Load(), LoadErrors: n.loadErrors.Load(), Errors: n.errors.Load(),
+	}
+}

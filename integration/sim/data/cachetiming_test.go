@@ -1,0 +1,233 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ringraft/ringraft/cache"
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/simcluster"
+	"github.com/ringraft/ringraft/op"
+)
+
+// The parts of package cache that depend on time.
+
+// newRows returns the cache of a new process at a node. It must be closed.
+func newRows(c *simcluster.Cluster, node int, cfg cache.Config) *cache.Cache[string] {
+	if cfg.OnError == nil {
+		cfg.OnError = func(error) {}
+	}
+	rows, err := cache.New[string](c.T.Context(), c.From(c.Init[node].ID), cfg)
+	if err != nil {
+		c.T.Fatal(err)
+	}
+	return rows
+}
+
+func rowAfter(d time.Duration, value string) func(context.Context) (string, error) {
+	return func(context.Context) (string, error) {
+		time.Sleep(d)
+		return value, nil
+	}
+}
+
+// wantRow reads the key "k", and fails unless it has a value after at most so long.
+func wantRow(t *testing.T, rows *cache.Cache[string], load func(context.Context) (string, error), want string, within time.Duration) {
+	t.Helper()
+	began := time.Now()
+	got, err := rows.Get(t.Context(), "k", load)
+	if took := time.Since(began); got != want || err != nil || took > within {
+		t.Errorf("got %q, %v after %v; want %q within %v", got, err, took, want, within)
+	}
+}
+
+const atOnce = 50 * time.Millisecond
+
+func TestSimAStaleRowServesWhileItIsRefreshedAndIfThatFails(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		cfg := cache.Config{TTL: time.Minute, Stale: time.Hour}
+		rows, other := newRows(c, 0, cfg), newRows(c, 1, cfg)
+		defer rows.Close()
+		defer other.Close()
+		wantRow(t, rows, rowAfter(0, "first"), "first", atOnce)
+		time.Sleep(time.Minute)
+
+		for range 25 {
+			wantRow(t, rows, func(context.Context) (string, error) { return "", errors.New("down") }, "first", atOnce)
+			time.Sleep(100 * time.Millisecond)
+		}
+		wantRow(t, rows, func(context.Context) (string, error) { panic("a bug") }, "first", atOnce)
+		if s := rows.Stats(); s.StaleHits != 26 || s.LoadErrors != 3 || s.Errors != 3 {
+			t.Errorf("%+v; want 26 stale hits, and one failed refresh per second", s)
+		}
+		time.Sleep(time.Second)
+		wantRow(t, rows, func(context.Context) (string, error) { panic("a bug") }, "first", atOnce)
+		time.Sleep(2 * time.Second)
+
+		before := rows.Stats().Loads
+		for range 10 {
+			wantRow(t, rows, rowAfter(20*time.Second, "second"), "first", atOnce)
+			time.Sleep(atOnce)
+			wantRow(t, other, rowAfter(0, "another load"), "first", atOnce)
+			time.Sleep(time.Second)
+		}
+		time.Sleep(15 * time.Second)
+		wantRow(t, other, nil, "second", atOnce)
+		if n := rows.Stats().Loads - before + other.Stats().Loads; n != 1 {
+			t.Errorf("%d refreshes, want 1", n)
+		}
+
+		time.Sleep(time.Minute)
+		gone := func(context.Context) (string, error) { return "", cache.ErrNotFound }
+		wantRow(t, rows, gone, "second", atOnce)
+		time.Sleep(time.Second)
+		if got, err := rows.Get(t.Context(), "k", nil); !errors.Is(err, cache.ErrNotFound) {
+			t.Errorf("got %q, %v after a refresh that found no row", got, err)
+		}
+	})
+}
+
+func TestSimReadsBypassAClusterThatIsDown(t *testing.T) {
+	for name, deadline := range map[string]time.Duration{"patient callers": time.Hour, "callers with less time than the cache": 200 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+				rows := newRows(c, 0, cache.Config{})
+				defer rows.Close()
+				wantRow(t, rows, rowAfter(0, "cached"), "cached", atOnce)
+				c.Fabric.Isolate(c.Init[0].ID)
+				time.Sleep(500 * time.Millisecond)
+
+				began := time.Now()
+				for got := ""; got != "loaded"; {
+					ctx, cancel := context.WithTimeout(t.Context(), deadline)
+					got, _ = rows.Get(ctx, "k", rowAfter(0, "loaded"))
+					cancel()
+					if time.Since(began) > 1500*time.Millisecond {
+						t.Fatal("the loader is not called after a short wait")
+					}
+				}
+				for range 20 {
+					wantRow(t, rows, rowAfter(0, "loaded"), "loaded", 0)
+					time.Sleep(time.Second)
+				}
+				if _, err := rows.Get(t.Context(), "k", nil); !errors.Is(err, client.ErrUnavailable) {
+					t.Errorf("a read without a loader: %v", err)
+				}
+				if rows.Delete(t.Context(), "k") == nil || rows.Set(t.Context(), "other", "") == nil {
+					t.Error("a write has succeeded without the cluster")
+				}
+
+				c.Fabric.HealAll()
+				time.Sleep(5 * time.Second)
+				wantRow(t, rows, rowAfter(0, "loaded"), "cached", atOnce)
+			})
+		})
+	}
+}
+
+func TestSimACallerAfterADeleteDoesNotWaitForTheOldLoad(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		rows, other := newRows(c, 0, cache.Config{}), newRows(c, 1, cache.Config{})
+		defer rows.Close()
+		defer other.Close()
+		var early sync.WaitGroup
+		early.Go(func() { wantRow(t, rows, rowAfter(30*time.Second, "old"), "old", time.Minute) })
+		time.Sleep(time.Second)
+		early.Go(func() { wantRow(t, rows, rowAfter(0, "another load"), "old", time.Minute) })
+		time.Sleep(200 * time.Millisecond)
+		if err := other.Delete(t.Context(), "k"); err != nil {
+			t.Fatal(err)
+		}
+		wantRow(t, rows, rowAfter(0, "new"), "new", 2*atOnce)
+		early.Wait()
+		wantRow(t, other, nil, "new", atOnce)
+	})
+}
+
+func TestSimALongLoadStaysTheOnlyOneThroughAFailover(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		leader := c.Leader(1)
+		var all sync.WaitGroup
+		var loads atomic.Int64
+		for node := range c.Init {
+			if c.Init[node].ID == leader {
+				continue
+			}
+			rows := newRows(c, node, cache.Config{Timeout: 3 * time.Second})
+			defer rows.Close()
+			for i := range 10 {
+				all.Go(func() {
+					time.Sleep(time.Duration(i) * 3 * time.Second)
+					wantRow(t, rows, func(context.Context) (string, error) {
+						time.Sleep(30 * time.Second)
+						return fmt.Sprint("load ", loads.Add(1)), nil
+					}, "load 1", 31*time.Second)
+				})
+			}
+		}
+		time.Sleep(10 * time.Second)
+		c.Halt(leader)
+		all.Wait()
+		c.Restart(leader)
+	})
+}
+
+func TestSimOthersLoadWhenTheHolderIsGone(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		rows := newRows(c, 0, cache.Config{LoadTimeout: 10 * time.Second})
+		defer rows.Close()
+		c.Do(op.ClaimLoads{Loads: []op.Load{{Key: []byte("k")}}, Owner: 1, TTL: 6000}, op.Local)
+		wantRow(t, rows, rowAfter(0, "loaded"), "loaded", 6*time.Second+10*atOnce)
+
+		hangs := make(chan struct{})
+		defer close(hangs)
+		_, err := rows.Get(t.Context(), "hangs", func(context.Context) (string, error) {
+			<-hangs
+			return "", nil
+		})
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("a loader that ignores its context: %v", err)
+		}
+		began := time.Now()
+		if got, err := rows.Get(t.Context(), "hangs", rowAfter(0, "next")); got != "next" || time.Since(began) > atOnce {
+			t.Errorf("the next read gets %q, %v after %v", got, err, time.Since(began))
+		}
+	})
+}
+
+// TestSimGetOrLoadWorksBeforeAnUpgrade, where there are no load leases.
+func TestSimGetOrLoadWorksBeforeAnUpgrade(t *testing.T) {
+	simcluster.RunFixed(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		var all sync.WaitGroup
+		var loads atomic.Int64
+		loader := client.Loader{TTL: time.Minute, Stale: time.Hour, Load: func(context.Context) ([]byte, error) {
+			time.Sleep(time.Second)
+			return fmt.Append(nil, loads.Add(1)), nil
+		}}
+		for _, node := range c.Init {
+			cl := c.From(node.ID)
+			for i := range 5 {
+				all.Go(func() {
+					time.Sleep(time.Duration(i) * 100 * time.Millisecond)
+					if v, err := cl.GetOrLoad(t.Context(), "k", loader); string(v.Bytes) != "1" || v.Version == 0 {
+						t.Errorf("got %+v, %v; want the first load", v, err)
+					}
+				})
+			}
+		}
+		all.Wait()
+		time.Sleep(time.Minute)
+		cl := c.From(c.Init[0].ID)
+		if v, err := cl.GetOrLoad(t.Context(), "k", loader); string(v.Bytes) != "2" {
+			t.Errorf("got %+v, %v; want the refresh", v, err)
+		}
+		if _, err := cache.New[string](t.Context(), cl, cache.Config{}); !errors.Is(err, client.ErrRefused) {
+			t.Errorf("a typed cache that cannot keep its guarantees: %v", err)
+		}
+	})
+}
