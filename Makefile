@@ -16,22 +16,27 @@ BUILD = -trimpath -pgo=$(PGO) $(VCS)
 SIMULATIONS = ./integration/sim/...
 PROCESSES = ./integration/process/... ./integration/redis ./integration/deploy
 
-.PHONY: run build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist programs image release check-chart clean
+.PHONY: run help build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist programs image release check-chart clean
 
 # run starts a three-node cluster on this machine; its data stays in ./.ringraft. It builds without the profile, and so shares
 # Go's build cache with "go install" and with test.
-run:
+run: ## start three nodes on this machine
 	go build $(VCS) -o bin/ringraft ./cmd/ringraft
 	@exec bin/ringraft dev --sentinel-port 26379 --with-archive
 
-build:
+# A target is listed if its line has a comment with two number signs.
+help: ## list the targets
+	@awk -F ':.*\043\043 ' '/^[a-z-]+:/ && NF == 2 { printf "make %-20s %s\n", $$1, $$2 }' Makefile
+	@echo "The Makefile explains their options. .ci/run runs all that CI does."
+
+build: ## build bin/ringraft
 	go build $(BUILD) -o bin/ringraft ./cmd/ringraft
 
 # test runs the short form of the tests, and FULL=1 the usual form. They are vetted by check. RACE=1 runs that under the race detector, except in packages whose tests are
 # sequential: there it finds nothing, and takes minutes. CONCURRENT matches the few tests of these packages that start goroutines.
 SEQUENTIAL = lru op placement collection raftfsm transport/resp/script shard/consensus/freshmodel shard/splitmodel shard/internal/formation internal/released internal/transfer/rdb
 CONCURRENT = Reader|Wait|Watch|Copies|TakeTurns|ShareMemory|LongSteps
-test:
+test: ## run the short tests; FULL=1 runs all, and RACE=1 adds the race detector
 ifdef RACE
 	go test -vet=off $(SEQUENTIAL:%=./%)
 	go test -vet=off -race -run '$(CONCURRENT)' ./lru ./raftfsm ./transport/resp/script
@@ -63,7 +68,7 @@ race-processes:
 	go test -vet=off -race -timeout 60m -p 1 -skip '^Test(Sim|CommandsInDocuments|RedisRandom)' $(PROCESSES) $(SIMULATIONS)
 
 # check is what every commit must pass: format, vet, staticcheck, the import diagram, and check-release.
-check:
+check: ## format, vet, staticcheck, layers, and compatibility with releases
 	@files=$$(gofmt -l .); if [ -n "$$files" ]; then echo "not formatted: $$files"; exit 1; fi
 	go vet ./...
 	go run $(STATICCHECK) ./...
@@ -72,32 +77,24 @@ check:
 
 # check-release fails if something is gone that a release has: exported Go names, commands, flags, routes, Redis commands, JSON fields.
 # It needs git's history.
-check-release:
+check-release: ## only the compatibility with releases
 	.ci/apidiff $(APIDIFF)
 	go test -vet=off ./cmd/ringraft -run '^TestSurfaceOfReleasesStays$$'
 
 # lint checks the shell, Java, JavaScript and Python files that release 1.0.0 does not have, and the workflow. It installs its tools.
-lint:
+lint: ## lint the files that are not Go
 	.ci/lint
 
-# fuzz runs every fuzz target for FUZZTIME: a number of inputs. It can be a time, such as 10s, but then Go 1.26 sometimes
-# reports "context deadline exceeded" when the time ends, which is no failure (go.dev/issue/75804).
-FUZZED = $(shell grep -rl '^func Fuzz' --include='*_test.go' . | xargs -n1 dirname | sort -u)
-fuzz: fuzz-build
-	@export programs=$(CURDIR)/bin/fuzz found=$$(go env GOCACHE)/fuzz/$$(go list -m); \
-	for pkg in $(FUZZED); do sed -nE "s|^func (Fuzz[A-Za-z0-9_]*).*|$$pkg \1|p" $$pkg/*_test.go; done | xargs -n2 -P2 sh -c \
-		'cd $$0 && out=$$("$$programs/$${0##*/}.test" -test.run "^$$" -test.fuzz "^$$1$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir "$$found/$$0" 2>&1); \
-		status=$$?; printf "%s %s\n%s\n" $$0 $$1 "$$out"; exit $$status'
+# FUZZTIME is the number of inputs for each target.
+fuzz: ## run every fuzz target
+	@.ci/fuzz $(FUZZTIME)
 
-# fuzz-build builds the programs for fuzz. Only the code of this module guides the fuzzer. "go test -fuzz" passes the same flag for
-# all packages, and so compiles the standard library and all dependencies once more. Without debug data and inlining, the compiler needs
-# much less time.
 fuzz-build:
-	@go test -c -vet=off -ldflags=-s -gcflags='./...=-d=libfuzzer -dwarf=false -l' -o bin/fuzz/ $(FUZZED)
+	@.ci/fuzz
 
 # mutants plants faults, one after the other, and looks whether the tests find them;
 # FAULTS="skipround localclock" plants only these.
-mutants:
+mutants: ## plant faults, and see that tests find them
 	go run ./integration/mutants $(FAULTS)
 
 # soak runs tests under faults for SOAK, side by side, and leaves what was done and found in soak-out/report.txt. The logs are
@@ -106,48 +103,32 @@ mutants:
 SOAK ?= 10m
 SOAKS ?= EverythingAtOnce|SimOrderHolds|RedisRandom
 COPIES ?= 1
-SOAKED = $(patsubst $(shell go list -m)/%,%,$(shell go list $(SIMULATIONS) $(PROCESSES)))
-soak:
-	@mkdir -p soak-out && rm -f soak-out/*.log
-	go build ./... && for pkg in $(SOAKED); do go test -c -vet=off -o soak-out/$$pkg/test ./$$pkg || exit; done
-	@export out="$(CURDIR)/soak-out"; for pkg in $(SOAKED); do \
-		for copy in $$(seq $(COPIES)); do soak-out/$$pkg/test -test.list '$(SOAKS)' | sed "s|$$| $$copy $$pkg|"; done; \
-	done | xargs -n3 -P64 sh -c \
-		'cd $$2 && "$$out/$$2/test" -test.v -test.run "^$$0$$" -soak $(SOAK) $(if $(LOG),-log $(LOG)) >"$$out/$$0-$$1.log" 2>&1'; status=$$?; \
-	{ echo "soak of $(SOAK), $$(date -u +%FT%TZ), commit $$(git describe --always --dirty)"; \
-	cat soak-out/*.log | grep -vE ' level=|^ *=== |--- PASS: .*/|{Seed:'; } | tee soak-out/report.txt; exit $$status
+soak: ## run tests under faults for a long time
+	@.ci/soak '$(SOAK)' '$(SOAKS)' '$(COPIES)' '$(LOG)' $(SIMULATIONS) $(PROCESSES)
 
 # month does WEEKS of an operator's routine work on a nearly full cluster, while job libraries use it. SEED repeats an order, and 0 draws
 # one. WITNESS=1 makes one node a witness after the upgrade. It needs npm, Python and git's history.
 WEEKS ?= 4
 SEED ?= 0
-month:
+month: ## do an operator's routine work on a full cluster
 	go -C integration/redisclients test -count=1 -v -timeout 0 -run '^TestAnOperatorsMonth$(if $(WITNESS),WithAWitness)$$' . -weeks $(WEEKS) -seed $(SEED)
 
 # flakes runs the tests of each package TIMES times, each time in a new process, and keeps the output of failures in soak-out.
 # ONLY="./op ./lru" runs only these packages.
 TIMES ?= 50
 ONLY ?= ./...
-flakes:
-	@mkdir -p soak-out; out=$$(mktemp -d); trap 'rm -r "$$out"' EXIT; status=0; \
-	for dir in $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}' $(ONLY)); do \
-		go test -c -vet=off -o "$$out/test" $$dir || exit; pkg=.$${dir#$(CURDIR)} failed=0; \
-		for run in $$(seq $(TIMES)); do \
-			(cd $$dir && "$$out/test" -test.timeout 30m >"$$out/log" 2>&1) && continue; \
-			failed=$$((failed + 1)) status=1; cp "$$out/log" "soak-out/flake$$(echo $${pkg#.} | tr / -)-$$$$-$$run.txt"; \
-		done; \
-		echo "$$pkg: $$failed of $(TIMES) runs failed"; \
-	done; exit $$status
+flakes: ## repeat the tests of each package
+	@.ci/flakes $(TIMES) $(ONLY)
 
 # walks plans changes of clusters and carries them out in models, in WALKS random ways each, while nodes come, go and fail.
 WALKS ?= 1000000
-walks:
+walks: ## change clusters at random, in models
 	go test ./placement ./shard/internal/members -count=1 -run 'RandomWalks|StepsKeepAMajority' -rapid.checks $(WALKS) -timeout 0
 
 # siege lets hostile clients do at one node all that is known to hurt one, for SIEGE, while good
 # clients use all nodes. It tells how long these had to wait, with and without the hostile ones.
 SIEGE ?= 10m
-siege:
+siege: ## let hostile clients meet good ones
 	@mkdir -p soak-out
 	go test ./integration/process/fronts -count=1 -v -timeout 0 -run '^TestGoodClientsBesideHostileOnes$$' -siege $(SIEGE) >soak-out/siege 2>&1; status=$$?; \
 	grep -v ' level=' soak-out/siege; exit $$status
@@ -155,7 +136,7 @@ siege:
 # demo-jobs has BullMQ and Asynq do JOBS jobs each on a cluster of three nodes, and kills one of them ten times meanwhile. In the end it
 # counts the jobs. It also needs Node.js 20 and npm.
 JOBS ?= 100000
-demo-jobs:
+demo-jobs: ## run job queues while nodes are killed
 	@command -v npm >/dev/null || { echo "npm is missing: install Node.js 20 or later"; exit 1; }
 	@cd integration/redisclients && go test -count=1 -timeout 0 -run '^TestNoJobIsLost$$' -jobs $(JOBS) -kills 10 -wait
 
@@ -169,7 +150,7 @@ DELAY ?= 0
 LARGE_GB ?= 5
 LARGE_TIME ?= 10m
 MEASURE = exec bin/peers -rows "$(ROWS)" -runs $(RUNS) -time $(TIME) -delay $(DELAY) -entries $(ENTRIES) -restarts $(RESTARTS) -large-gb $(LARGE_GB) -large-time $(LARGE_TIME) -cases "$(CASES)" -old "$(OLD)"
-bench: build bench-build
+bench: build bench-build ## measure Ringraft alone
 	@$(MEASURE) -systems ringraft,standalone -out "$(or $(OUT),bench-out/bench.json)"
 
 # bench-micro runs the micro-benchmarks of codec, memory, state machine and batcher, COUNT
@@ -178,17 +159,11 @@ bench: build bench-build
 PACKAGES ?= op lru raftfsm shard shard/internal/batch
 BENCH ?= .
 COUNT ?= 10
-SLOW_BENCH = FiveMillion|BesideSnapshot
-bench-micro:
-	@mkdir -p bench-out/baselines
-	@set -e; for pkg in $(PACKAGES); do \
-		out=$(if $(BASELINE),bench-out/baselines,bench-out)/$${pkg##*/}.txt; \
-		go test -run '^$$' -bench '$(BENCH)' -skip '$(SLOW_BENCH)' -benchtime 100ms -count $(COUNT) ./$$pkg >$$out; \
-		$(if $(BASELINE),echo "$$out",go run $(BENCHSTAT) $$(find bench-out/baselines -name $${pkg##*/}.txt) $$out); \
-	done
+bench-micro: ## run the micro-benchmarks
+	@BASELINE=$(BASELINE) bench/micro.sh $(BENCHSTAT) '$(BENCH)' $(COUNT) $(PACKAGES)
 
 # bench-peers is bench with Redis, Valkey, etcd and NATS in turn. It installs or builds them into bin.
-bench-peers: build bench-build
+bench-peers: build bench-build ## measure Ringraft beside Redis, Valkey, etcd and NATS
 	@$(MEASURE) -systems "$(SYSTEMS)" -out "$(or $(OUT),bench-out/peers.json)"
 
 # bench-front is the short part of bench-peers that shows what the Redis front costs, in standalone mode beside Redis.
@@ -197,18 +172,19 @@ bench-front: SYSTEMS = standalone,redis
 bench-front: CASES = ^GET.*16|^SET, 256|^Redis protocol|^Go client|^64 callers
 bench-front: TIME = 1s
 bench-front: OUT = bench-out/front.json
-bench-front: bench-peers
+bench-front: bench-peers ## measure only the cost of the Redis protocol
 
 # bench-tests runs the tests that measure, see bench/README.md. They compare with the server REDIS. It takes about half an hour.
 REDIS ?= $(or $(RINGRAFT_ORACLE),$(shell command -v redis-server))
 MEASURING = test -count=1 -v -timeout 0
-bench-tests:
+bench-tests: ## run the tests that measure
 	go $(MEASURING) ./integration/process -run '^TestCostOfAn(Archive|Undo)$$' -archive-cost
 	go $(MEASURING) ./integration/process -run '^TestCostOfCompression$$' -compression-cost
 	go $(MEASURING) ./integration/process/fronts -run '^TestTenantsDoNotHurtEachOther$$' -tenants 20s
 	go $(MEASURING) ./integration/process -run '^TestGapAfterAKill$$' -long
 	go -C integration/redisclients $(MEASURING) -run '^TestHitRate$$' -hit-requests 600000 -redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestRuleSpeed$$' -rule-rounds 15
+	go -C integration/redisclients $(MEASURING) -run '^TestCacheSpeed$$' -cache-rounds 9 -redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestMigrateImportSpeed$$' -import-mb 1000
 	go -C integration/redisclients $(MEASURING) -run '^TestFirstLoadSpeed$$' -first-load-keys 2000000 -redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestRecovery$$/sentinel' -faults silent,kill -clients '^(go-redis|rueidis|redis-py|ioredis|node-redis|Sidekiq|Predis)$$' -compare-redis=$(REDIS)
@@ -216,20 +192,20 @@ bench-tests:
 
 # profile records the compiler's CPU profile again. Run it before a release.
 profile: PGO = off
-profile: build bench-build
+profile: build bench-build ## record the compiler's CPU profile
 	@rm -rf bench-out/profiles && mkdir -p bench-out/profiles
 	bin/peers -systems standalone -rows commands,reads,bullmq -cases '× 16|^SET, 256|^LPUSH|prefix' -runs 1 -time 4s -profiles bench-out/profiles
 	go tool pprof -proto bin/ringraft bench-out/profiles/* >cmd/ringraft/cpu.pgo
 
 # plots draws the ratios to Redis in OUT as docs/plots/redis.svg.
-plots: bench-build
+plots: bench-build ## draw the results of bench-peers
 	@bin/peers -plot "$(or $(OUT),bench-out/peers.json)" -plots docs/plots
 
 bench-build:
 	@go -C bench/peers build -o ../../bin/peers .
 
 # check-peers is check and test of the module bench/peers, whose dependencies are many.
-check-peers:
+check-peers: ## check and test the benchmarks
 	go -C bench/peers vet ./...
 	cd bench/peers && go run $(STATICCHECK) ./...
 	go -C bench/peers test $(if $(RACE),-race) ./...
@@ -237,24 +213,24 @@ check-peers:
 # check-redisclients is check and test of the module that uses clusters through Redis
 # clients that others wrote. Their results are never cached: Go does not see that they
 # depend on the program.
-check-redisclients:
+check-redisclients: ## test with Redis client libraries
 	go -C integration/redisclients vet ./...
 	cd integration/redisclients && go run $(STATICCHECK) ./...
 	go -C integration/redisclients test -count=1 $(if $(RACE),-race,-parallel 4) $(if $(SKIP),-skip '$(SKIP)') ./...
 
 # check-dumps loads dump files into Ringraft and into Redis, and compares the contents: make check-dumps DUMPS='dir/*.rdb'.
-check-dumps:
+check-dumps: ## compare the import of dump files with Redis
 	@[ -n "$(wildcard $(DUMPS))" ] || { echo "DUMPS matches no file: give a pattern such as DUMPS='dir/*.rdb'"; exit 1; }
 	go -C integration/redisclients test -count=1 -v -run '^TestMigrateGivenDumps$$' -dumps '$(abspath $(DUMPS))' -redis=$(REDIS)
 
 # check-tracing is check and test of the module that makes spans for OpenTelemetry.
-check-tracing:
+check-tracing: ## test the spans for OpenTelemetry
 	go -C integration/tracing vet ./...
 	cd integration/tracing && go run $(STATICCHECK) ./...
 	go -C integration/tracing test $(if $(RACE),-race) ./...
 
 # check-browser is check and test of the module that looks at the dashboard in Chromium. PICTURES=dir keeps what it has seen.
-check-browser:
+check-browser: ## test the dashboard in Chromium
 	go -C integration/browser vet ./...
 	cd integration/browser && go run $(STATICCHECK) ./...
 	go -C integration/browser test -count=1 -v ./... $(if $(PICTURES),-pictures $(abspath $(PICTURES)))
@@ -264,43 +240,24 @@ check-browser:
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 VERSION ?= $(shell sed -n 's/^const release = "v\(.*\)"/\1/p' server/version.go)
 LINUX_ARCHS = $(patsubst linux/%,%,$(filter linux/%,$(PLATFORMS)))
-dist:
-	@rm -rf dist && mkdir -p dist/share
+dist: ## build programs and packages for all platforms
+	@rm -rf dist
 	@$(MAKE) --no-print-directory programs
-	@cp dist/ringraft-$$(go env GOHOSTOS)-$$(go env GOHOSTARCH) dist/share/ringraft 2>/dev/null || go build -o dist/share/ringraft ./cmd/ringraft
-	@dist/share/ringraft man dist/share/man && gzip -9n dist/share/man/*
-	@set -e; for shell in bash zsh fish; do dist/share/ringraft completion $$shell >dist/share/$$shell; done
-	@set -e; for arch in $(LINUX_ARCHS); do \
-		for kind in deb rpm; do \
-			VERSION=$(VERSION) ARCH=$$arch PROGRAM=dist/ringraft-linux-$$arch go run $(NFPM) package --config deploy/packages/nfpm.yaml --packager $$kind --target dist; \
-		done; \
-	done
-	@rm -r dist/share
-	@cd dist && sha256sum * >SHA256SUMS
+	@deploy/packages/build.sh $(NFPM) $(VERSION) $(LINUX_ARCHS)
 
 # programs builds only the programs of dist. PROGRAM=FILE takes a built one instead, if PLATFORMS names only its platform.
 PROGRAM =
-programs:
-	@mkdir -p dist
-	@set -e; for platform in $(PLATFORMS); do \
-		os=$${platform%/*} arch=$${platform#*/}; program=dist/ringraft-$$os-$$arch; echo $$program; \
-		if [ -z "$(PROGRAM)" ]; then \
-			CGO_ENABLED=0 GOOS=$$os GOARCH=$$arch go build $(BUILD) -ldflags=-s -o $$program ./cmd/ringraft; \
-		elif [ $$(go version -m "$(PROGRAM)" | grep -cwE "GOOS=$$os|GOARCH=$$arch") = 2 ]; then \
-			[ "$(PROGRAM)" -ef $$program ] || install "$(PROGRAM)" $$program; \
-		else \
-			echo "$(PROGRAM) is no program for $$platform: set PLATFORMS to its platform" >&2; exit 1; \
-		fi; \
-	done
+programs: ## build only the programs of dist
+	@deploy/programs.sh '$(PLATFORMS)' '$(PROGRAM)' $(BUILD)
 
 # image builds the container image for the Linux platforms, as dist/image.tar and dist/image-redis.tar. It needs no Docker.
-image:
+image: ## build the container image
 	@$(MAKE) --no-print-directory programs PLATFORMS="$(LINUX_ARCHS:%=linux/%)"
 	@deploy/docker/build.sh $(VERSION) $(LINUX_ARCHS)
 
 # release is dist and image, with the chart and SBOMs. It pushes the images and the chart to REGISTRY, where you must be logged in.
 # Tools would take a name without a dot or a port for an account at Docker Hub.
-release:
+release: ## build all, and push the image and the chart to REGISTRY
 	@echo '$(REGISTRY)' | grep -qxE '(localhost|[a-z0-9-]+[.:][a-z0-9.:-]+)(/[a-z0-9._-]+)*' || \
 		{ echo "REGISTRY must be HOST[:PORT][/PATH] in lower case, as in: make release REGISTRY=registry.example/team" >&2; exit 2; }
 	@$(MAKE) --no-print-directory dist
@@ -308,12 +265,12 @@ release:
 	@deploy/publish.sh $(REGISTRY) $(VERSION) $(LINUX_ARCHS)
 
 # check-chart checks the Helm chart, and starts nodes as it says. Needs helm.
-check-chart:
+check-chart: ## test the Helm chart
 	helm lint --strict deploy/helm/ringraft
 	@mkdir -p dist
 	helm template ringraft deploy/helm/ringraft --values integration/deploy/testdata/chart.yaml >dist/chart.yaml
 	go test -count=1 ./integration/deploy -run '^TestChart(Values|Changes|WithAWitness)?$$' -chart "$(CURDIR)/dist/chart.yaml"
 
-clean:
+clean: ## remove build output and cached test results
 	rm -rf bin bench-out soak-out dist
 	go clean -testcache

@@ -4,7 +4,9 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +23,7 @@ var optionFlags = []string{
 // TestEachTestHasATarget looks for tests that wait for a flag which nothing passes.
 func TestEachTestHasATarget(t *testing.T) {
 	parallelInRoot(t)
-	scripts := readText(t, "Makefile") + readText(t, ".ci/run")
+	scripts := readText(t, "Makefile") + readText(t, ".ci/run") + readText(t, ".ci/soak")
 	commands := strings.Split(strings.ReplaceAll(scripts, "\\\n", " "), "\n")
 	checked := 0
 	for _, s := range slices.Concat(sources(t), testsOfOtherModules(t)) {
@@ -41,6 +43,21 @@ func TestEachTestHasATarget(t *testing.T) {
 	}
 	if checked == 0 {
 		t.Error("no test has a flag: this test looks for the wrong thing")
+	}
+}
+
+func TestMakeHelpListsEachTarget(t *testing.T) {
+	parallelInRoot(t)
+	steps := []string{"test-packages", "test-processes", "race-simulations", "race-packages", "race-processes", "fuzz-build", "bench-build"}
+	help, err := exec.Command("make", "help").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, target := range regexp.MustCompile(`(?m)^([a-z-]+):`).FindAllStringSubmatch(readText(t, "Makefile"), -1) {
+		listed := strings.Contains(string(help), "make "+target[1]+" ")
+		if listed == slices.Contains(steps, target[1]) {
+			t.Errorf("make help lists %s: %v. It should list all targets but the steps of others", target[1], listed)
+		}
 	}
 }
 
