@@ -76,6 +76,9 @@ var pageHints = map[string][]hint{
 		{at: "ringraft undo", as: withRedisCLI},
 		{at: "cluster status", repeat: true},
 	},
+	"docs/cache.md": {
+		{at: "ringraft dev", anew: true, as: "%s >dev.out &", until: "grep ^ready dev.out"},
+	},
 	"docs/start.md": {
 		{at: "ringraft dev", anew: true, as: "%s >dev.out &", until: "grep ^ready dev.out"},
 		{at: "cluster status", repeat: true},

@@ -10,7 +10,7 @@ import (
 
 // manual has the pages that a Redis user reads. Messages of release 1.2 name migrate.md and redis.md, so these keep their names.
 var manual = []string{
-	"docs/backup.md", "docs/clients.md", "docs/memory.md", "docs/migrate.md", "docs/operations.md",
+	"docs/backup.md", "docs/cache.md", "docs/clients.md", "docs/memory.md", "docs/migrate.md", "docs/operations.md",
 	"docs/production.md", "docs/redis.md", "docs/scale.md", "docs/start.md",
 }
 
