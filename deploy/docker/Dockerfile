@@ -14,7 +14,7 @@ RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/ringraft/cpu.pgo -ldflags=-s -o /r
 FROM scratch AS base
 COPY --from=build /rootfs /
 COPY deploy/docker/entrypoint.sh /usr/local/bin/docker-entrypoint.sh
-COPY LICENSE NOTICE /usr/share/doc/ringraft/
+COPY LICENSE NOTICE THIRD_PARTY_LICENSES /usr/share/doc/ringraft/
 COPY --from=build /ringraft /ringraft
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 VOLUME /data

@@ -40,6 +40,8 @@ contents:
     dst: /usr/share/fish/vendor_completions.d/ringraft.fish
   - src: NOTICE
     dst: /usr/share/doc/ringraft/NOTICE
+  - src: THIRD_PARTY_LICENSES
+    dst: /usr/share/doc/ringraft/THIRD_PARTY_LICENSES
   - src: LICENSE
     dst: /usr/share/doc/ringraft/copyright
 scripts:
