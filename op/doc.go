@@ -41,14 +41,4 @@
 //
 // and a result the array described at [Result]. A log entry carries commands in the
 // very bytes in which the client sent them, see [Entry].
-//
-// # The parts of an outbox
-//
-// An outbox has a part in each slot with events (op/outbox.go). A part consists of attached records: a counter, the events, and a cursor
-// per consumer group.
-//
-//   - An event is in the slot of its key, so one entry writes both.
-//   - A consumer takes parts with a lease, and only the holder can move a part's cursor. Consumers need not know each other.
-//   - Events expire. In a full group they keep a quarter of the memory, and the oldest are evicted first. Their numbers are consecutive,
-//     except across a restore, so a late consumer learns how many it missed.
 package op

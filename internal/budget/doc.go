@@ -24,24 +24,5 @@
 //
 // Locks are taken in this order: the connection's, the account's, the budget's. A review holds none while it calls out.
 //
-// # Why waiting does not deadlock
-//
-//   - A value reserves twice its size in one step, once 16 KiB of it have arrived. So a waiting request usually holds nothing.
-//   - A Redis command that lacks memory in the executor is dropped, and runs again after the wait. So it holds no keys meanwhile.
-//   - Requests that grow leave half of all memory to the largest one. If it needs more than that, the youngest waiters that hold memory get
-//     TRYAGAIN.
-//   - Clients need not read their replies. So a stalled client is disconnected, but only if that lets a waiter go on, or brings the budget
-//     back within its limit.
-//   - Scripts wait in the same way for the memory of their Lua values, within a share of their own.
-//
-// # Evictions for requests
-//
-// The node evicts only if waiting cannot help (server/sparememory.go). It sends evict to each of its groups, with the bytes that may stay.
-// That goes through the log, so replicas evict alike, and a repetition does no harm. A replica does the same when a long value arrives from
-// another node. Long values in the records go last if the request may be reading one.
-//
-//   - A replica first catches up with its leader. Otherwise it would evict for a value that was deleted long ago.
-//   - From feature level 60 on, evict-own first takes the other keys under the request's rule.
-//
 // See docs/decisions/0096-memory-of-nodes.md.
 package budget

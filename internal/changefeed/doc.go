@@ -37,15 +37,5 @@
 //   - Each retry after a failure waits for Config.Pause.
 //   - A page that arrives after the end of the context is dropped, because another follower may have taken over.
 //
-// # The proofs behind client tracking
-//
-//   - The node looks for a later change once the answer is in the connection's buffer (transport/resp/internal/tracking). If the key has changed, or the
-//     index is unknown, an invalidation follows at once. Otherwise the node remembers the key.
-//   - A node with such clients follows the feeds of its own replicas. It follows another group only for BCAST, or while a client keeps one
-//     of its keys, and one second longer. That feed starts at the index of the first read, so the read does not wait.
-//   - An answer may show part of an entry, so versions are compared for the latest entry.
-//   - Once a second, a replica must prove that its feed is at most a second behind.
-//   - All values are invalidated after 5 s without a proof, after a gap in the feed, after a split, and after a flush of many keys.
-//
 // See docs/decisions/0045-feed.md.
 package changefeed

@@ -12,13 +12,5 @@
 //   - A dictionary's text consists of runs, and each eight bytes in a row of a run were in eight samples.
 //   - AppendPlain returns an error for any damaged value, and takes no more memory than the plain length.
 //
-// # The decoding of values
-//
-//   - A short value is decoded into memory that the next read uses again. One over 16 KiB gets its own, because callers keep those.
-//   - GET and MGET decode a value over 64 KiB after they have released the lock.
-//   - A group remembers its last long value until the next garbage collection, for a series of GETBITs.
-//   - The feed keeps stored bytes and a reference to their dictionary. Its readers pay for the decoding.
-//   - A value that fails to decode means a damaged replica. A read is refused, and the replica loads its state again. An entry halts it.
-//
 // See docs/decisions/0121-compression.md.
 package compressed

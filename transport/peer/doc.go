@@ -54,33 +54,4 @@
 //     see how far the follower got, and sends the rest next.
 //   - AppendEntries never announces a commit index beyond the entries that it sends. The
 //     follower may have other entries there, of another leader, and Raft would apply them.
-//
-// # Heartbeats, sizes and name lookups
-//
-//   - All groups share one connection per direction between two nodes. Each snapshot has its own.
-//   - The handshake names cluster, node, incarnation and process. Only members exchange Raft messages.
-//   - Heartbeats go through Raft's main loop, and share frames. Appends are batched, not pipelined.
-//   - That loop waits for the disk during an append. Meanwhile the transport answers heartbeats of the same term itself, for up to 5 s.
-//     Otherwise a leader would step down whenever a majority of disks stands still for half a second. The answer changes no state, and
-//     reads and writes do not rely on it.
-//   - A frame over 256 KiB is sent in parts, so that a large value cannot delay heartbeats.
-//   - An append has at most 4 MiB, or one larger entry.
-//   - The lookup of a name outlives an attempt to connect, and known addresses are used meanwhile (internal/sys/dial). So a dead name
-//     server delays only the first connection.
-//   - Every message has a deadline, and every queue a limit. A busy replica refuses messages instead of blocking other replicas.
-//
-// # The checks of messages
-//
-// Unauthenticated connections have not shown the cluster id and a member's incarnation. They learn only the node's name, and their frames
-// have at most 8 KiB. Beyond 256 of them, the oldest is closed, so members can always connect.
-//
-// Members' messages are checked before Raft gets them (shard/consensus/admission.go):
-//
-//   - The sender is a replica of the group, on the connected node.
-//   - The term is at most 2^30 ahead.
-//   - Entries are consecutive and can be decoded.
-//   - A configuration has distinct replicas, and a voter.
-//   - A snapshot is restored before it replaces the old one.
-//
-// Messages take at most 256 MiB, or half of --client-memory if that is less. Further ones are refused, and Raft resends them.
 package peer

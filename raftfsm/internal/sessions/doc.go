@@ -18,14 +18,5 @@
 //   - Each choice of a session breaks ties by id, so all replicas choose the same one.
 //   - A session of a node never ends to make room.
 //
-// # The rules of sessions
-//
-//   - Answers to plain sets are kept too, so a late repeat cannot overwrite a newer value.
-//   - Many numbers can be in flight, in any order.
-//   - Sessions expire by group time, so all replicas agree. A write in an ended session does nothing.
-//   - At the limits, the user or address with the most sessions loses some. The nodes' own sessions stay.
-//   - Some refusals are not kept: a locked key, too many answers, no room for the answer, and an invalid write that never reached the log.
-//     They prove nothing about earlier attempts.
-//
 // See docs/decisions/0012-sessions.md.
 package sessions

@@ -90,15 +90,4 @@
 //   - changes of members together with anything else
 //   - a transaction that is aborted, or whose other group is more than a value that all see at once
 //   - whether waits end: only that a read does not wait for an entry that no log has
-//
-// # The less obvious rules
-//
-// The search fails without these less obvious rules:
-//
-//   - A leader announces no commit of its own term before it has applied it.
-//   - Reads restart if a snapshot takes the replica back to an older state.
-//   - A closed connection to a new leader does not end leases from older leaders.
-//   - A leader's death ends its own leases, but not those that it granted.
-//   - A voter is removed only when it has no lease.
-//   - Two voter changes are at least one lease apart.
 package freshmodel

@@ -15,14 +15,5 @@
 //   - The voters change only after the meta leader has confirmed that the newest map still wants it.
 //   - A change without progress is aborted after timing.ChangeTimeout.
 //
-// # The rules that make a move safe
-//
-//   - Replica names are never reused, because they include the map's epoch.
-//   - Before changing voters, a leader checks its map with the meta leader. A node deletes no replica that is newer than its map.
-//   - A voter is removed only if most of the others confirm the leader.
-//   - A replica is removed only without a lease. A change waits for older leaders' leases, and for one lease time after the previous
-//     change. Nobody gets a lease while a change is uncommitted.
-//   - The log keeps the entries after a snapshot in transit, so a new replica can catch up.
-//
 // See docs/decisions/0046-members.md.
 package members

@@ -25,25 +25,5 @@
 //   - A replier must not keep the memory of a result, because the next read reuses it.
 //   - Waiting reads are bounded in number and time.
 //
-// # Reads under a lease
-//
-// A leader's reads need no marks. It tells followers only of the commits that it has applied, so no replica shows more than it does. A key
-// with a write in flight is therefore read at once. If the key is locked, the read waits for the transaction, and asks no majority. A write
-// that changes nothing still waits for the marks: a DEL must not miss a key that an entry in flight prolongs.
-//
-// A burst of reads shows one instant, also across groups. It first locks the states of its groups, and then looks at leases and marks.
-//
-// A leader's own lease delays no write. So a node renews the leases of all groups that it leads for 1.5 s after each read or write, about
-// 22 times a second. It asks only the voters that formed the last majority, and the others if these refuse or take over 10 ms. A follower
-// asks for a lease only after two reads within 100 ms. The Go client asks the leader first, so its reads do not slow writes. Expiry is
-// judged by the leader's time as of the last lease.
-//
-// # Reads of hot keys
-//
-//   - If a key got a twentieth of a node's reads in the last second, answers to get mark it as hot. Pinned keys are always hot.
-//   - For the next 10 s, the client reads that key from random nodes, within Config.Zone if set.
-//   - A node without a replica sends one request for all identical waiting reads (shard/internal/reads/remote.go). They all arrived before
-//     that request, so its answer is fresh for each. Nothing is cached.
-//
 // See docs/decisions/0041-fresh-reads-from-memory.md.
 package reads

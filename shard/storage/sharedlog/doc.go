@@ -40,11 +40,4 @@
 // that are idle or lag behind keep it while most of the log is not needed any more,
 // they are written once more at the end; so the log takes no more than [Config] says.
 // Freed segments are reused, as many as [Log.KeepSpare] allows.
-//
-// # The limits on spare segments
-//
-//   - A node keeps spare files of at most 1.25 times the size of its replicas, or 1 GiB if that is more.
-//   - It keeps only what a roomy disk has to spare, and checks that at each heartbeat.
-//   - After 30 s with hardly any writes, and at a start, it deletes all but two.
-//   - Spare files count as free space in the node's checks, status and metrics. df shows them as used.
 package sharedlog

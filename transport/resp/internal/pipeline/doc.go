@@ -54,54 +54,5 @@
 //   - Each way passes conn.admitCommand in package resp, and counts its commands by stats.Counters.Count.
 //   - No step begins while CLIENT PAUSE holds one of the pending units (pause.go).
 //
-// # The order of writes and reads
-//
-//   - If each write is one operation, and they form at most two runs within one group each, these go out as series, one after the other.
-//   - Otherwise the executor commits them in one transaction. That takes one round trip in one group, and two over several. Each command
-//     can still fail by itself.
-//   - Messages are published with the commit, or after it.
-//   - A read runs after all earlier writes, and before a later write of its key. If there is none, it runs after the commit, and stays out
-//     of the log. Such reads form one burst, with the replies of the writes between them.
-//
-// Observers must not see a later write without an earlier one:
-//
-//   - A fresh read that must ask the leader holds back the following reads of its pipeline.
-//   - MGET and EXISTS ask all groups at once. The result stands if the node has received no write of the keys meanwhile, or if a second
-//     round finds the same versions. A key that is created and deleted between two rounds goes unnoticed.
-//   - If only one group has changed, a further round checks the other groups. The result then shows the instant at which the busy group was
-//     read. If several groups keep changing, a transaction reads the keys.
-//   - At a node that lacks a replica, reads travel in batches. If that declines an MGET, a first round gets only versions and sizes. The
-//     second one asks for up to 128 MiB of values at once.
-//
-// # The kinds of shared commits
-//
-//   - Series. Writes to one group become one operation, with up to 1,000 independent steps. Later commands on their keys join it or wait. A
-//     series has one session number, so its order survives a failover.
-//   - Shared series. At a group's leader, the small series of all connections become one, right before the commit. Rights are checked
-//     before a series joins. A shared series waits for no locked key: if it is refused, each part is sent by itself.
-//   - Batches. Scripts, MULTI blocks and other commands share a transaction, but fail separately.
-//   - No-op writes. A write that changes nothing, such as DEL of a missing key, is answered like a fresh read. This is allowed only if no
-//     earlier attempt may have been applied.
-//   - Splices. APPEND, SETRANGE and SETBIT log only the changed part. So does the executor.
-//
-// # The rules of event loops
-//
-//   - The loop runs complete commands that are one operation each, through the same checks and the same pipeline. It never waits for a
-//     client. It waits for a commit only if the connection's user changes, or a command is refused for an outage, while writes are pending.
-//   - For anything else it gives the connection back, with the batch as it is. Timeouts, halts and barriers therefore exist only once.
-//   - A connection whose loans end early tries less and less often. One that pauses for a second returns to its goroutine.
-//   - Connections with a rate limit or linearizable reads are never lent. With CLIENT TRACKING, a loop runs only bursts of reads.
-//   - With TLS, a loan begins only while no bytes wait in its buffers, because the kernel reports no event for those.
-//
-// # Admission under overload
-//
-//   - Scripts and short pipelines have a queue of their own, so they do not wait behind bulk loads. Reads and single small writes skip the
-//     queues, unless they are part of a batch.
-//   - Work counts for one second at most, so a locked key or a group without a leader cannot stop the others.
-//   - Once a batch has waited for --resp-max-wait, new ones are refused at once if the queue's length and rate predict as long a wait. No
-//     wait exceeds the flag by more than 5 s.
-//   - At most three commands are refused at once for each admitted one. Further ones wait, which slows down clients that retry in a loop.
-//   - A connection's own backlog causes no refusal, because it looks exactly like redis-cli --pipe.
-//
 // See docs/decisions/0090-order-of-pipelines.md.
 package pipeline
