@@ -24,7 +24,7 @@ var resetFaults = []fault{
 	},
 	{
 		name: "sameterms", what: "A group that begins again has the terms of its old generation.",
-		edits: []edit{{`seed.Term = seed.Generation * termsPerGeneration`, `seed.Term = 0`}},
+		edits: []edit{{`term = max(term, firstTerm(s.Generation))`, ``}},
 		nets:  []net{{"TestSimARecoveredReplicaConfirmsNoOldLeader"}},
 	},
 }

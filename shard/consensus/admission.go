@@ -33,6 +33,7 @@ const (
 // correct ones: see decision 0029.
 type admission struct {
 	group    uint64
+	floor    uint64                     // the highest term at which the group can have begun again, see firstTerm
 	readable func(command []byte) error // nil: the state machine can read any bytes
 	store    *storage.Replica
 	log      *slog.Logger
@@ -102,7 +103,7 @@ func (a *admission) checkSender(from string, h raft.RPCHeader) error {
 }
 
 func (a *admission) checkTerm(term uint64) error {
-	if now := a.term(); term > now && term-now > maxTermJump {
+	if now := max(a.term(), a.floor); term > now && term-now > maxTermJump {
 		return fmt.Errorf("term %d is too far ahead of %d", term, now)
 	}
 	return nil

@@ -2,6 +2,7 @@ package members
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -204,6 +205,27 @@ func TestSimASecondPowerCutOfOneNodeDelaysNoRepair(t *testing.T) {
 		c.AwaitWhole()
 		if res := c.Do(op.Get{Key: key}, op.Fresh); !res.Found || time.Since(begun) > 30*time.Second {
 			t.Errorf("the repair has taken %v, and the key is %q", time.Since(begun), res.Value)
+		}
+	})
+}
+
+// TestSimAGroupThatIsResetLateTakesNewReplicas: after many cluster maps, its first term is far ahead of an empty replica's.
+func TestSimAGroupThatIsResetLateTakesNewReplicas(t *testing.T) {
+	runCache(t, 3, 0, 1, func(t *testing.T, c *simcluster.Cluster) {
+		for i := range 100 {
+			c.Do(op.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(1<<20 + i)}, op.Local)
+		}
+		for _, nodes := range [][]string{{"n1", "n2", "n3"}, {"n3"}} {
+			c.Do(op.Set{Key: []byte("k")}, op.Local)
+			c.CutPower(nodes...)
+			for _, id := range nodes {
+				c.Restart(id)
+			}
+			time.Sleep(15 * time.Second)
+			c.AwaitWhole()
+		}
+		if resets := c.Resets("n1"); len(resets) != 1 {
+			t.Errorf("got the resets %v, want one", resets)
 		}
 	})
 }
