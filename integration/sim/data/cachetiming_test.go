@@ -231,3 +231,35 @@ func TestSimGetOrLoadWorksBeforeAnUpgrade(t *testing.T) {
 		}
 	})
 }
+
+func TestSimALoadOutlivesItsFirstCaller(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		rows := newRows(c, 0, cache.Config{})
+		defer rows.Close()
+		first, leave := context.WithTimeout(t.Context(), time.Second)
+		defer leave()
+		go rows.Get(first, "k", func(ctx context.Context) (string, error) {
+			time.Sleep(3 * time.Second)
+			return "first load", ctx.Err()
+		})
+		time.Sleep(500 * time.Millisecond)
+		wantRow(t, rows, rowAfter(0, "another load"), "first load", 3*time.Second)
+	})
+}
+
+func TestSimWaitersGetARowThatExpiresAtOnce(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		var all sync.WaitGroup
+		defer all.Wait()
+		for node := range c.Init {
+			rows := newRows(c, node, cache.Config{TTL: time.Nanosecond})
+			t.Cleanup(rows.Close)
+			for i := range 20 {
+				all.Go(func() {
+					time.Sleep(time.Duration(i) * 30 * time.Millisecond)
+					wantRow(t, rows, rowAfter(300*time.Millisecond, "row"), "row", 3*time.Second)
+				})
+			}
+		}
+	})
+}
