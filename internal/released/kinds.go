@@ -35,7 +35,7 @@ func KindsAt(level uint64) []string {
 		kinds = append(kinds, "receipt")
 	}
 	if level >= op.LoadLeases {
-		kinds = append(kinds, "lease")
+		kinds = append(kinds, "lease", "compressed", "dictionary")
 	}
 	switch {
 	case level >= op.LargeTransactions:
@@ -73,6 +73,12 @@ func kindsOf(r op.Adopted) []string {
 	}
 	if r.Sticky {
 		kinds = append(kinds, "sticky")
+	}
+	if r.Stored != nil {
+		kinds = append(kinds, "compressed")
+	}
+	if r.Dictionary != nil {
+		kinds = append(kinds, "dictionary")
 	}
 	if r.Deadline != 0 {
 		kinds = append(kinds, "deadline")

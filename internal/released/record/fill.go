@@ -48,6 +48,9 @@ func (c *cluster) fill(ctx context.Context, part string) {
 		c.fillTenants(ctx, name, part)
 		c.fillNamedSeries(name)
 	}
+	if c.level >= op.Compression {
+		c.fillCompressedCache(ctx, name)
+	}
 }
 
 // fillRulesAndPages writes what release 1.0.0 does not have: rules for memory and for users, packed leaves, and pages in the log.
@@ -202,5 +205,8 @@ func (c *cluster) churn(ctx context.Context, meanwhile func()) {
 	conn.do("LPOP", name+"list") // a delivery
 	conn.do("WATCH", name+"absent")
 	conn.do("DEL", name+"list") // a ghost
+	if c.level >= op.LoadLeases {
+		c.claimLoad(ctx, name+"loading")
+	}
 	meanwhile()
 }

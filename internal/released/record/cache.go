@@ -1,0 +1,35 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
+)
+
+// This file writes what release 1.4.0 does not have.
+
+// learningTime is longer than a leader needs to learn a dictionary from a few values.
+const learningTime = 13 * time.Second
+
+// fillCompressedCache overfills a quota with compressed values, first without a dictionary and then with one.
+func (c *cluster) fillCompressedCache(ctx context.Context, name string) {
+	prefix := name + "compressed:"
+	check(c.client.SetRule(ctx, rule.Rule{Prefix: prefix, Evict: "lru", MaxBytes: 16 << 10, Compress: true}, false))
+	time.Sleep(settle)
+	began := time.Now()
+	for i := 0; time.Since(began) < learningTime; i++ {
+		row := fmt.Sprintf(`{"id":%d,"kind":"article","state":"published","language":"en","tags":["cache","raft"],"text":%q}`, i, strings.Repeat("words ", 20))
+		must(c.client.Set(ctx, fmt.Sprint(prefix, i), []byte(row)))
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+// claimLoad leaves a load lease, which lasts for a minute.
+func (c *cluster) claimLoad(ctx context.Context, key string) {
+	must(c.client.Ask(ctx, op.ClaimLoads{Loads: []op.Load{{Key: []byte(key)}}, Owner: 1, TTL: op.MaxLoadLease}, client.Local))
+}
