@@ -29,17 +29,17 @@ const (
 // NearOption is an option of [Client.Near].
 type NearOption func(*nearOptions)
 
-type nearOptions struct{ cacheaside.NearConfig }
+type nearOptions struct{ limits cacheaside.NearConfig }
 
 // NearAge limits how stale a value may be. Changes usually arrive within milliseconds. The limit matters when the
 // process is cut off from the cluster.
-func NearAge(d time.Duration) NearOption { return func(o *nearOptions) { o.MaxAge = d } }
+func NearAge(d time.Duration) NearOption { return func(o *nearOptions) { o.limits.MaxAge = d } }
 
 // NearBytes is how much memory the values may take. A value that needs more than 1/64 of it is not kept.
-func NearBytes(n int) NearOption { return func(o *nearOptions) { o.Bytes = n } }
+func NearBytes(n int) NearOption { return func(o *nearOptions) { o.limits.Bytes = n } }
 
 // NearPrefix keeps and watches only the keys with a prefix. Others are read from the cluster each time.
-func NearPrefix(prefix string) NearOption { return func(o *nearOptions) { o.Prefix = prefix } }
+func NearPrefix(prefix string) NearOption { return func(o *nearOptions) { o.limits.Prefix = prefix } }
 
 // Near returns a cache in this process. It waits until it watches all groups, or until ctx ends. The user must have
 // the right to read all keys, or all with the [NearPrefix].
@@ -48,10 +48,10 @@ func (c *Client) Near(ctx context.Context, opts ...NearOption) (*Near, error) {
 	for _, opt := range opts {
 		opt(&o)
 	}
-	if err := c.aside.CheckNear(ctx, o.NearConfig); err != nil {
+	if err := c.aside.CheckNear(ctx, o.limits); err != nil {
 		return nil, err
 	}
-	n := &Near{client: c, cache: c.aside.StartNear(o.NearConfig)}
+	n := &Near{client: c, cache: c.aside.StartNear(o.limits)}
 	select {
 	case <-n.cache.Ready():
 		return n, nil
