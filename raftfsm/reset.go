@@ -42,6 +42,7 @@ func (f *FSM) ResetState(r Reset, owns func(slot uint16) bool) (raft.FSMSnapshot
 	}
 	f.mu.Lock()
 	now := r.Time + r.LogOffset
+	f.state.time = now // otherwise the archive would offer the empty state for earlier times
 	f.state.skipIDs(now, f.state.raiseVersions(now))
 	f.state.Begin()
 	op.NoteReset(f.state, r.Time)

@@ -18,6 +18,14 @@ func afterReset(t *testing.T, number uint64) *FSM {
 	return restored(t, persist(t, state))
 }
 
+// The archive takes the time of a base from its state, and offers it from then on.
+func TestTheEmptyStateHasTheTimeOfItsReset(t *testing.T) {
+	t.Parallel()
+	if got := afterReset(t, 1).Time(); got != resetAt {
+		t.Errorf("got %d, want %d", got, resetAt)
+	}
+}
+
 // A node with an old map may still send it the keys of a group that was split off.
 func TestAGroupServesOnlyItsOwnSlotsAfterAReset(t *testing.T) {
 	t.Parallel()
