@@ -3,6 +3,7 @@ package cache
 import (
 	"cmp"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/client"
@@ -37,7 +38,7 @@ type Config struct {
 	// LoadTimeout is the time limit of a loader. 0 is 1 min.
 	LoadTimeout time.Duration
 	// OnError gets the errors that no call returns: of the cluster, of undecodable values, and of refreshes. It must not block.
-	// nil logs them as warnings with [slog.Default].
+	// nil logs one per second at most, as a warning of [slog.Default].
 	OnError func(error)
 }
 
@@ -65,9 +66,21 @@ func (c Config) withDefaults() (Config, error) {
 		c.Codec = JSON{}
 	}
 	if c.OnError == nil {
-		c.OnError = func(err error) { slog.Warn("cache error", "prefix", c.Prefix, "err", err) }
+		c.OnError = logSometimes(c.Prefix)
 	}
 	return c, nil
+}
+
+// logSometimes logs one error per second at most. A full cluster can cause one for each miss.
+func logSometimes(prefix string) func(error) {
+	var lastSecond atomic.Int64
+	return func(err error) {
+		now := time.Now().Unix()
+		before := lastSecond.Swap(now)
+		if before != now {
+			slog.Warn("cache error", "prefix", prefix, "err", err)
+		}
+	}
 }
 
 // maxDuration keeps the sum of TTL and Stale within the cluster's limit.
