@@ -16,10 +16,10 @@ import (
 // learningTime is longer than a leader needs to learn a dictionary from a few values.
 const learningTime = 13 * time.Second
 
-// fillCompressedCache overfills a quota with compressed values, first without a dictionary and then with one.
-func (c *cluster) fillCompressedCache(ctx context.Context, name string) {
+// fillCompressed writes compressed values, first without a dictionary and then with one.
+func (c *cluster) fillCompressed(ctx context.Context, name string) {
 	prefix := name + "compressed:"
-	check(c.client.SetRule(ctx, rule.Rule{Prefix: prefix, Evict: "lru", MaxBytes: 16 << 10, Compress: true}, false))
+	check(c.client.SetRule(ctx, rule.Rule{Prefix: prefix, Compress: true}, false))
 	time.Sleep(settle)
 	began := time.Now()
 	for i := 0; time.Since(began) < learningTime; i++ {

@@ -49,7 +49,7 @@ func (c *cluster) fill(ctx context.Context, part string) {
 		c.fillNamedSeries(name)
 	}
 	if c.level >= op.Compression {
-		c.fillCompressedCache(ctx, name)
+		c.fillCompressed(ctx, name)
 	}
 }
 
