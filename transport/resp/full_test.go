@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -46,10 +47,33 @@ func storeAllTypes(c *testClient) {
 	}
 }
 
+// fillEvenly writes until a list does not fit. It keeps the groups equally full, so none borrows from another. Loans follow a burst
+// with a delay, and would change the limits of full groups.
+func fillEvenly(node *testNode, c *testClient) {
+	value := strings.Repeat("x", 20_000)
+	for n := 0; ; n++ {
+		key := fmt.Sprint("keven", n)
+		if node.GroupOf(key) != emptiestGroup(node) {
+			continue
+		}
+		if c.do("RPUSH "+key+" "+value) != ":1" {
+			return
+		}
+	}
+}
+
+// emptiestGroup returns the group with the fewest bytes per slot.
+func emptiestGroup(node *testNode) uint64 {
+	groups := slices.DeleteFunc(node.Status().Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 })
+	perSlot := func(r op.ReplicaStatus) int64 { return r.Bytes / int64(node.Map().NumSlots(r.Group)) }
+	return slices.MinFunc(groups, func(a, b op.ReplicaStatus) int { return cmp.Compare(perSlot(a), perSlot(b)) }).Group
+}
+
 // fillWithLists writes until no group has room for the smallest list.
-func fillWithLists(c *testClient) {
+func fillWithLists(node *testNode, c *testClient) {
+	fillEvenly(node, c)
 	n := 0
-	for _, size := range []int{100_000, 5000, 100} {
+	for _, size := range []int{5000, 100} {
 		for refused := 0; refused < 20; n++ {
 			refused++
 			if c.do(fmt.Sprint("RPUSH kfill", n, " ", strings.Repeat("x", size))) == ":1" {
@@ -96,7 +120,7 @@ func TestFullClusterCanBeEmptied(t *testing.T) {
 			c.want("CONFIG SET maxmemory-policy "+tc.policy+" notify-keyspace-events "+tc.events, "+OK")
 			changeAndWait(t, node, tc.limit(6))
 			storeAllTypes(c)
-			fillWithLists(c)
+			fillWithLists(node, c)
 			const removeThenAdd = "EVAL redis.call('zrem','kzset','none')return(redis.call('rpush','klog',('x'):rep(ARGV[1]))) 0 "
 			c.wantPrefix("EVAL redis.call('rpush','klog',('x'):rep(20000)) 0", "-OOM")
 			c.wantPrefix(removeThenAdd+"500000", "-OOM")

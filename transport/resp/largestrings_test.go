@@ -197,7 +197,7 @@ func TestALargeStringCanChangeButNotGrowWhenFull(t *testing.T) {
 			c.want("CONFIG SET maxmemory-policy noeviction", "+OK")
 			changeAndWait(t, node, limit)
 			c.want("SETRANGE kbits 0 "+strings.Repeat("0", 100_000), ":100000")
-			fillWithLists(c)
+			fillWithLists(node, c)
 			c.wantEval(":0", `redis.call("expire", "kbits", 3600) return redis.call("setbit", "kbits", 7, 1)`, "0")
 			c.wantEval("-OOM", `redis.call("setbit", "kbits", 7, 0) return redis.call("append", "kbits", ("x"):rep(400000))`, "0")
 			c.wantEval("-OOM", `return redis.call("append", "knew", ("x"):rep(500000))`, "0")
