@@ -97,11 +97,11 @@ fuzz-build:
 mutants: ## plant faults, and see that tests find them
 	go run ./integration/mutants $(FAULTS)
 
-# soak runs tests under faults for SOAK, side by side, and leaves what was done and found in soak-out/report.txt. The logs are
+# soak runs tests under faults for SOAK, and leaves what was done and found in soak-out/report.txt. The logs are
 # beside it. SOAKS chooses the tests, and COPIES runs each of them several times at once. LOG=bolt gives the nodes that log on disk.
 # TestEverythingAtOnce needs root and the command ip.
 SOAK ?= 10m
-SOAKS ?= EverythingAtOnce|SimOrderHolds|RedisRandom
+SOAKS ?= EverythingAtOnce|SimOrderHolds(WithCompression|OnSharedConnections)?$$|RedisRandom
 COPIES ?= 1
 soak: ## run tests under faults for a long time
 	@.ci/soak '$(SOAK)' '$(SOAKS)' '$(COPIES)' '$(LOG)' $(SIMULATIONS) $(PROCESSES)

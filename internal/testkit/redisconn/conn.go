@@ -37,6 +37,7 @@ func Dial(t *testing.T, addr string) *Conn {
 
 // Send sends a command without waiting for its answer.
 func (c *Conn) Send(args ...string) error {
+	_ = c.Socket.SetWriteDeadline(time.Now().Add(suite.Timeout)) // on a closed connection, Write fails too
 	_, err := c.Socket.Write(redis.Command(args...))
 	return err
 }
