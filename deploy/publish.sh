@@ -51,5 +51,5 @@ package_chart
 for arch; do
 	write_sbom "$arch"
 done
-(cd dist && sha256sum image* ringraft* >SHA256SUMS)
+(cd dist && sha256sum LICENSE NOTICE THIRD_PARTY_LICENSES image* ringraft* >SHA256SUMS)
 push

@@ -29,6 +29,7 @@ for arch; do
 	done
 done
 rm -r dist/share
+cp LICENSE NOTICE THIRD_PARTY_LICENSES dist # for the bare programs
 cd dist
 sums=$(sha256sum -- *)
 echo "$sums" >SHA256SUMS
