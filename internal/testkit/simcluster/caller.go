@@ -238,7 +238,7 @@ func (c *Caller) repeat(group uint64, req op.Request) (op.Result, workload.Outco
 		case errors.Is(res.Err, op.ErrUnknownOutcome):
 			doubt = true
 		case errors.Is(res.Err, op.ErrUnavailable):
-		case errors.Is(res.Err, op.ErrSessionEnded) && doubt:
+		case doubt && (errors.Is(res.Err, op.ErrSessionEnded) || res.OfThisTry()): // a split may have parted its keys
 			return res, workload.Unknown
 		default:
 			return res, workload.Refused
