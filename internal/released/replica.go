@@ -108,6 +108,7 @@ func (r *reading) replay(group, index uint64, snapshot []byte, entries []*raft.L
 		return err
 	}
 	r.state("in the snapshot", fsm, nil, first)
+	r.Snapshots.noteFull(fsm)
 	r.Digests[group] = map[uint64]uint64{index: fsm.Mark().Digest}
 	records := first
 	for _, e := range entries {
@@ -126,7 +127,17 @@ func (r *reading) replay(group, index uint64, snapshot []byte, entries []*raft.L
 	}
 	records, err = r.noteChanges(fsm, records)
 	r.state("after the log", fsm, first, records)
+	r.Logs.noteFull(fsm)
 	return err
+}
+
+// noteFull adds the kind "full group" if a tenth of the group's limit is free at most.
+func (k Kinds) noteFull(fsm *raftfsm.FSM) {
+	stats := fsm.Stats()
+	limit := stats.Settings.MaxBytes
+	if limit > 0 && stats.Bytes >= limit-limit/10 {
+		k["full group"] = true
+	}
 }
 
 // smallState is the size in bytes up to which a state is compared after each entry. That finds the records that last for moments.

@@ -23,9 +23,27 @@ func (c *cluster) fillCompressed(ctx context.Context, name string) {
 	time.Sleep(settle)
 	began := time.Now()
 	for i := 0; time.Since(began) < learningTime; i++ {
-		row := fmt.Sprintf(`{"id":%d,"kind":"article","state":"published","language":"en","tags":["cache","raft"],"text":%q}`, i, strings.Repeat("words ", 20))
-		must(c.client.Set(ctx, fmt.Sprint(prefix, i), []byte(row)))
+		must(c.client.Set(ctx, fmt.Sprint(prefix, i), []byte(row(i))))
 		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+// row returns a value that compression shrinks.
+func row(id int) string {
+	return fmt.Sprintf(`{"id":%d,"kind":"article","state":"published","language":"en","tags":["cache","raft"],"text":%q}`, id, strings.Repeat("words ", 20))
+}
+
+// overfill writes more than the group of n1 can hold, and reads some keys again. It leaves that group full.
+func (c *cluster) overfill(ctx context.Context, conn redisConn) {
+	const pages, pageBytes = 300, 5000
+	prefix := "full:" + c.tag(ctx, "n1")
+	check(c.client.SetRule(ctx, rule.Rule{Prefix: prefix + "page:", Evict: "lru"}, false))
+	check(c.client.SetRule(ctx, rule.Rule{Prefix: prefix + "row:", Evict: "lru", Compress: true}, false))
+	time.Sleep(settle)
+	for i := range pages {
+		conn.do("SET", fmt.Sprint(prefix, "page:", c.round, ":", i), strings.Repeat("p", pageBytes))
+		conn.do("SET", fmt.Sprint(prefix, "row:", c.round, ":", i), row(i))
+		conn.do("GET", fmt.Sprint(prefix, "page:", c.round, ":", i%20))
 	}
 }
 

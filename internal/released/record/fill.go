@@ -188,6 +188,9 @@ func (c *cluster) churn(ctx context.Context, meanwhile func()) {
 	for i := range 5 {
 		conn.do("DEL", fmt.Sprint(name, i))
 	}
+	if c.level >= op.Compression {
+		c.overfill(ctx, conn)
+	}
 	var contending sync.WaitGroup // nodes draw tickets, or leave receipts
 	for range 3 {
 		for _, id := range released.Nodes() {
