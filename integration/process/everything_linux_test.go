@@ -43,7 +43,7 @@ func TestEverythingAtOnce(t *testing.T) {
 		jobQueues(c, 2), outboxes(c, 2), sagas(c, 1),
 		logins(c), freshReads(c, 1), scripts(c, "{one}h", "{one}z", 1), scripts(c, "a", "b", 1), poppedJobs(c),
 		idempotentRequests(c), semaphores(c), inboxes(c), hotReads(c), scans(c), streams(c), channels(c), loadedValues(c),
-		journals(c), evictedHashes(o), impatientWriters(c),
+		journals(c), evictedHashes(o), impatientWriters(c, longestTransit),
 	}, loads, cfg)
 }
 

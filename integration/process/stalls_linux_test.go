@@ -28,13 +28,21 @@ import (
 // clientTimeout is the one that docs/clients.md recommends.
 const clientTimeout = 500 * time.Millisecond
 
+// These are limits of the guarantee, see "Writes after a timeout" in docs/reference/guarantees.md.
+const (
+	// tlsMargin is how much longer than for its previous reply a client with TLS must wait.
+	tlsMargin = 250 * time.Millisecond
+	// longestTransit is how long a write can be on its way to an overloaded leader.
+	longestTransit = 320 * time.Millisecond
+)
+
 func TestNoLateWriteOnSlowMachines(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	c := livecluster.Start(t, 3, "--groups", "2")
 	n := newLiveNemesis(c)
 	n.acts = n.slowMachines()
-	n.use([]feature{impatientWriters(c)}, nil, client.Config{})
+	n.use([]feature{impatientWriters(c, 0)}, nil, client.Config{})
 }
 
 // slowMachines are the faults in which nothing fails.
@@ -87,8 +95,8 @@ func (n *liveNemesis) delaySyncs(delay time.Duration) {
 	}
 }
 
-// impatientWriters close their connection after a timeout, and write a newer value at any node. Then they leave that key alone.
-func impatientWriters(c *livecluster.Cluster) feature {
+// impatientWriters close their connection after a timeout, pause, and write a newer value at any node. Then they leave that key alone.
+func impatientWriters(c *livecluster.Cluster, pause time.Duration) feature {
 	type rewrite struct{ key, value string }
 	var keys atomic.Int64
 	rewritten := make(chan rewrite, 1<<16)
@@ -101,10 +109,15 @@ func impatientWriters(c *livecluster.Cluster) feature {
 			{"EVAL", "return redis.call('set', KEYS[1], 'old')", "1", key},
 			{"MSET", key, "old", "{" + key + "}twin", "old"},
 		}[form]
-		acknowledged := writeImpatiently(ctx, first, 1000, old...)
+		lastWait, acknowledged := writeImpatiently(ctx, first, 1000, old...)
 		value := "new, after the close at " + time.Now().UTC().Format(time.StampMilli) // finds a failure in the logs
-		for acknowledged > 0 && think(ctx, 20*time.Millisecond) == nil {
-			if writeImpatiently(ctx, c.Nodes[random.IntN(len(c.Nodes))], 1, "SET", key, value) == 1 {
+		if first.TLS != nil && lastWait+tlsMargin > clientTimeout {
+			return
+		}
+		_ = suite.Sleep(ctx, pause) // think sees the end of the context too
+		for acknowledged && think(ctx, 20*time.Millisecond) == nil {
+			_, written := writeImpatiently(ctx, c.Nodes[random.IntN(len(c.Nodes))], 1, "SET", key, value)
+			if written {
 				rewritten <- rewrite{key, value}
 				return
 			}
@@ -123,27 +136,29 @@ func impatientWriters(c *livecluster.Cluster) feature {
 	}}
 }
 
-// writeImpatiently repeats a write on one connection until it fails, and returns how often it was acknowledged.
-func writeImpatiently(ctx context.Context, node *livecluster.Node, times int, command ...string) (acknowledged int) {
+// writeImpatiently repeats a write on one connection until it fails. It returns how long the last acknowledgement took, if there was one.
+func writeImpatiently(ctx context.Context, node *livecluster.Node, times int, command ...string) (lastWait time.Duration, acknowledged bool) {
 	socket, err := node.DialRedis()
 	if err != nil {
-		return 0
+		return 0, false
 	}
 	defer closeWithoutResending(socket)
 	replies := bufio.NewReader(socket)
-	for acknowledged < times {
+	for range times {
+		sent := time.Now()
 		_, _ = socket.Write(redisconn.AppendRequests(nil, [][]string{command})) // a failure shows in the reply
 		_ = socket.SetReadDeadline(time.Now().Add(clientTimeout))
 		reply, _ := replies.ReadString('\n')
 		if reply != "+OK\r\n" {
 			break
 		}
-		acknowledged++
+		lastWait = time.Since(sent)
+		acknowledged = true
 		if think(ctx, 200*time.Millisecond) != nil {
 			break
 		}
 	}
-	return acknowledged
+	return lastWait, acknowledged
 }
 
 // closeWithoutResending drops a request that has not reached the node's machine. Otherwise the client's kernel would send it after a
@@ -172,7 +187,8 @@ func TestAStalledNodeServesOnlyClientsThatClosedAtOnce(t *testing.T) {
 	node.Start()
 	c.Connect()
 	suite.Eventually(t, "the node takes a write", func() error {
-		if writeImpatiently(t.Context(), node, 1, "SET", "price", "new") == 0 {
+		_, written := writeImpatiently(t.Context(), node, 1, "SET", "price", "new")
+		if !written {
 			return io.ErrNoProgress
 		}
 		return nil
