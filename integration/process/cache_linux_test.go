@@ -39,6 +39,9 @@ func awaitRestorePoint(c *livecluster.Cluster) {
 // The power cut takes all nodes. Afterwards the archive has both the earlier keys and the later ones.
 func TestACacheReturnsByItselfAndUndoBringsItsKeysBack(t *testing.T) {
 	short.Skip(t)
+	if *suite.LogFlag == "bolt" {
+		t.Skip("that log always syncs, so a power cut takes nothing")
+	}
 	t.Parallel()
 	for _, shape := range []struct{ nodes, groups int }{{1, 1}, {3, 2}} {
 		t.Run(fmt.Sprint(shape.nodes, " nodes"), func(t *testing.T) {
