@@ -16,6 +16,9 @@
 //   - [Cache.Set] and [Cache.Delete] return an error unless the cluster has done them. The old value may then still be served, so repeat
 //     the call.
 //
+// A loader may read other keys of its cache, with the context that it has got. A batch loader's reads wait for no other load, since that
+// could wait for the batch. So such a key may be loaded twice at once.
+//
 // An invalidation that lists keys first, such as SCAN with DEL, does not find a key that is still being loaded.
 //
 // # Stored values

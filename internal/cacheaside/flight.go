@@ -23,13 +23,14 @@ const (
 
 // flight loads some keys together, in a goroutine of its own.
 type flight struct {
-	loads     *Loads
-	source    Source
-	refreshes bool // its keys have stale values, so it waits for nobody else
-	calls     []*call
-	ctx       context.Context // ends when all callers have left
-	cancel    context.CancelCauseFunc
-	joined    chan struct{} // says that a caller has joined
+	loads       *Loads
+	source      Source
+	refreshes   bool // its keys have stale values, so it waits for nobody else
+	independent bool // it loads the keys that others are loading, too. See nesting.go
+	calls       []*call
+	ctx         context.Context // ends when all callers have left
+	cancel      context.CancelCauseFunc
+	joined      chan struct{} // says that a caller has joined
 
 	// The mutex of loads guards these.
 	index   map[string]*call // in which later callers find its calls
@@ -159,7 +160,7 @@ func (f *flight) claim(cl *claim, calls []*call) (own, foreign []*call) {
 	for i, err := range cl.acquire(f.ctx, asked) {
 		c := asked[i]
 		switch {
-		case err == nil && c.token == 0:
+		case err == nil && c.token == 0 && !f.independent:
 			foreign = append(foreign, c)
 		case err == nil:
 			own = append(own, c)
@@ -244,7 +245,8 @@ func (f *flight) load(cl *claim, calls []*call) {
 func (f *flight) callSource(cl *claim, calls []*call) ([]Entry, error) {
 	ctx, cancel := f.sourceContext()
 	defer cancel()
-	results := f.source.start(ctx, keysOf(calls))
+	keys := keysOf(calls)
+	results := f.source.start(f.loads.withFrame(ctx, keys), keys)
 	renewal := time.NewTimer(renewEvery)
 	defer renewal.Stop()
 	joined := f.joined

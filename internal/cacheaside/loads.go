@@ -3,6 +3,7 @@ package cacheaside
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -75,19 +76,25 @@ func (l *Loads) newProof() uint64 { return l.clock.Add(1) }
 // Load returns the outcomes of distinct keys, in their order. It passes on a panic of source. Callers share the bytes of an entry.
 func (l *Loads) Load(ctx context.Context, came Arrival, missing []Missing, source Source) []Outcome {
 	outcomes := make([]Outcome, len(missing))
+	frame := l.frameOf(ctx)
+	independent := frame.couldDeadlock(missing)
+	if independent && frame.depth >= maxNesting {
+		return slices.Repeat([]Outcome{{Err: errCycle}}, len(missing))
+	}
 	open := make([]int, len(missing))
 	for i := range open {
 		open[i] = i
 	}
 	for len(open) > 0 {
-		open = l.loadOnce(ctx, came, missing, open, source, outcomes)
+		own := &flight{loads: l, source: source, independent: independent}
+		open = l.loadOnce(ctx, came, missing, open, own, outcomes)
 	}
 	return outcomes
 }
 
 // loadOnce fills the outcomes at the open positions. It returns those whose result has no proof for this caller.
-func (l *Loads) loadOnce(ctx context.Context, came Arrival, missing []Missing, open []int, source Source, outcomes []Outcome) (unproven []int) {
-	calls, own := l.join(ctx, missing, open, source)
+func (l *Loads) loadOnce(ctx context.Context, came Arrival, missing []Missing, open []int, own *flight, outcomes []Outcome) (unproven []int) {
+	calls := l.join(ctx, missing, open, own)
 	defer l.leave(calls)
 	for n, c := range calls {
 		outcome, usable := c.await(ctx, came)
@@ -104,15 +111,18 @@ func (l *Loads) loadOnce(ctx context.Context, came Arrival, missing []Missing, o
 }
 
 // join returns a call for each open position. The new ones belong to the flight own.
-func (l *Loads) join(ctx context.Context, missing []Missing, open []int, source Source) (calls []*call, own *flight) {
+func (l *Loads) join(ctx context.Context, missing []Missing, open []int, own *flight) (calls []*call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.misses == nil {
 		l.misses = map[string]*call{}
 	}
-	own = &flight{loads: l, source: source, index: l.misses}
+	own.index = l.misses
+	if own.independent {
+		own.index = map[string]*call{}
+	}
 	for _, i := range open {
-		c := l.misses[missing[i].Key]
+		c := own.index[missing[i].Key]
 		if c == nil {
 			c = own.add(missing[i])
 		} else {
@@ -124,7 +134,7 @@ func (l *Loads) join(ctx context.Context, missing []Missing, open []int, source 
 	if len(own.calls) > 0 {
 		l.startLocked(ctx, own)
 	}
-	return calls, own
+	return calls
 }
 
 // leave ends the flights for which nobody waits any more.
