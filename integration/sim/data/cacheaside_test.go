@@ -24,6 +24,9 @@ type rowModel struct {
 
 func isDeletedRow(value int64) bool { return value%5 == 4 }
 
+// longestLoad bounds the model's loaders. They ignore their context, as a careless one does.
+const longestLoad = 400 * time.Millisecond
+
 // cacheModel is a database, and processes that cache its rows.
 type cacheModel struct {
 	t       *testing.T
@@ -83,6 +86,7 @@ func runCacheModel(t *testing.T, c *simcluster.Cluster, seed uint64) {
 	time.Sleep(3 * time.Second)
 	stop()
 	m.finish()
+	time.Sleep(longestLoad) // a load whose callers have left may still run
 }
 
 func (m *cacheModel) startProcesses(node string) {
@@ -167,7 +171,7 @@ func (m *cacheModel) read(random *rand.Rand) {
 	for _, key := range keys {
 		oldest[key] = m.rows[key].invalidated.Load()
 	}
-	loadTime := time.Duration(random.IntN(20)*random.IntN(20)) * time.Millisecond
+	loadTime := longestLoad * time.Duration(random.IntN(20)*random.IntN(20)) / (20 * 20)
 	got, err := rows.GetMany(context.Background(), keys, func(_ context.Context, keys []string) (map[string]int64, error) {
 		values := map[string]int64{}
 		for _, key := range keys {
