@@ -80,3 +80,17 @@ func TestPausesAreNoSilenceButDoNotHideIt(t *testing.T) {
 		}
 	})
 }
+
+func TestAPauseBeforeTheFirstBeatIsNoSilence(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		h := NewHost(HostConfig{Heartbeat: testHeartbeat})
+		h.stop() // so it never ticks, like a process that stands still
+		h.Start(nil)
+		heard := time.Now()
+		time.Sleep(time.Hour)
+		silence, paused := h.patience.since(heard)
+		if want := h.patience.beat / 2; silence != want || !paused {
+			t.Errorf("the silence is %v (paused: %v), want %v", silence, paused, want)
+		}
+	})
+}
