@@ -140,17 +140,19 @@ func configGet(c *Client, q command.Request, r *wire.Reply) error {
 	if len(q.Args)-1 > maxPatterns {
 		return wire.Error("ERR CONFIG GET takes " + strconv.Itoa(maxPatterns) + " patterns at most")
 	}
-	var patterns []*glob.Pattern
-	for _, p := range q.Args[1:] {
-		patterns = append(patterns, glob.Compile(bytes.ToLower(p)))
-	}
 	all := c.settings()
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool {
-		return !slices.ContainsFunc(patterns, func(p *glob.Pattern) bool { return p.Match([]byte(name)) })
-	})
-	r.Dict(len(names))
-	for _, name := range names {
-		r.Texts(name, all[name])
+	matching := map[string]string{}
+	for _, text := range q.Args[1:] {
+		pattern := glob.Compile(bytes.ToLower(text)) // one at a time, since a long one takes over 100 KiB
+		for name, value := range all {
+			if pattern.Match([]byte(name)) {
+				matching[name] = value
+			}
+		}
+	}
+	r.Dict(len(matching))
+	for _, name := range slices.Sorted(maps.Keys(matching)) {
+		r.Texts(name, matching[name])
 	}
 	return nil
 }
