@@ -149,6 +149,19 @@ func (p *Part) Set(n int) {
 	}
 }
 
+// paceStep is how many bytes a growing part takes between two reviews of an exceeded budget.
+const paceStep = 256 << 10
+
+// Grow is Set for a loop that takes much memory which outlasts its request, and so cannot be reserved. It keeps the loop from outrunning
+// the reviews. The loop must hold no lock, and stop once the account has [Account.Ended].
+func (p *Part) Grow(n int) {
+	before := p.charged
+	p.Set(n)
+	if p.Account != nil && p.charged/paceStep > before/paceStep {
+		p.Account.awaitCrowded(pacing)
+	}
+}
+
 // Await is Set after [Account.Await], which a part within the [Allowance] does not need.
 func (p *Part) Await(n int) error {
 	more := n/Step*Step - int(p.charged)

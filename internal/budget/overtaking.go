@@ -29,9 +29,7 @@ func (r *review) firstIsHeldUp() bool {
 		}
 		return 0
 	}
-	h := r.holders[first.seat]
-	n := first.lacks()
-	_, room := r.roomFor(first, h.bytes-h.unsent+n)
-	r.heldUp = new(!r.ledger(withoutOvertakers, everybody).admits(h, n, room))
+	fits := r.ledger(withoutOvertakers, everybody).admits(r.holders[first.seat], first.lacks(), r.roomAfterEviction(first))
+	r.heldUp = new(!fits)
 	return *r.heldUp
 }

@@ -19,6 +19,7 @@ const (
 	reservation waitKind = iota
 	strangersReservation
 	backpressure // see Account.AwaitRoom
+	pacing       // see Part.Grow
 )
 
 // waiter is a request in the queue of a budget.
@@ -37,6 +38,8 @@ type waiter struct {
 	done chan struct{} // closed under the account's lock
 	err  error
 }
+
+func (w *waiter) reserves() bool { return w.kind == reservation || w.kind == strangersReservation }
 
 func (w *waiter) wait(deadline time.Time) error {
 	w.done = make(chan struct{})
@@ -78,7 +81,7 @@ func (w *waiter) finish(refusal error) {
 		return
 	default:
 	}
-	if refusal == nil && w.kind != backpressure {
+	if refusal == nil && w.reserves() {
 		a.beginRequestLocked() // another request of the connection may have ended meanwhile
 		w.seat.grantLocked(w.bytes)
 	}

@@ -232,11 +232,13 @@ func (s *seat) crowded() bool {
 }
 
 // AwaitRoom waits until the budget is no longer exceeded, or the account has returned its memory.
-func (a *Account) AwaitRoom() {
+func (a *Account) AwaitRoom() { a.awaitCrowded(backpressure) }
+
+func (a *Account) awaitCrowded(kind waitKind) {
 	deadline := time.Now().Add(MaxWait)
 	for _, s := range a.seats() {
 		if s.crowded() {
-			w := &waiter{seat: s, kind: backpressure}
+			w := &waiter{seat: s, kind: kind}
 			_ = w.wait(deadline) // after that, one more request may run
 		}
 	}

@@ -44,7 +44,7 @@ func (b *Budget) review(waiters []*waiter, shortSince time.Time) (short bool) {
 		b.Node.Evict()
 	}
 	for _, w := range waiters {
-		if w.kind == backpressure && !w.seat.crowded() {
+		if w.kind == pacing || w.kind == backpressure && !w.seat.crowded() {
 			w.finish(nil)
 		}
 	}
@@ -54,7 +54,7 @@ func (b *Budget) review(waiters []*waiter, shortSince time.Time) (short bool) {
 func (r *review) observe(waiters []*waiter, shortSince time.Time) {
 	now := time.Now()
 	for _, w := range waiters {
-		if w.kind != backpressure {
+		if w.reserves() {
 			r.holders[w.seat] = w.seat.observe(true, now, shortSince)
 		}
 	}
@@ -122,11 +122,25 @@ func (r *review) roomFor(w *waiter, largest int64) (now, best Room) {
 	return Room{Spare: best.Spare, ForReads: best.ForReads}, best
 }
 
+// roomAfterEviction returns the memory outside the budget that a blocked waiter can expect. Records are evicted for the waiter itself, and
+// for the overdraft that a full node tolerates. Further unreserved memory must go instead: it may grow into whatever eviction frees.
+func (r *review) roomAfterEviction(w *waiter) Room {
+	h := r.holders[w.seat]
+	wanted := h.bytes - h.unsent + w.lacks()
+	_, room := r.roomFor(w, wanted)
+	mostSpare := wanted + margin(r.budget.Limit()) + r.room.ForReads
+	room.Evictable = min(room.Evictable, max(mostSpare-room.Spare, 0))
+	return room
+}
+
+// margin returns by how many bytes unreserved memory may exceed a limit.
+func margin(limit int64) int64 { return limit / 8 }
+
 // grant ends the waits that can end now.
 func (r *review) grant(waiters []*waiter) {
 	l := r.present()
 	for _, w := range waiters {
-		if w.kind == backpressure {
+		if !w.reserves() {
 			continue
 		}
 		h := r.holders[w.seat]
@@ -218,7 +232,7 @@ func (r *review) nextWaiter() *waiter {
 func (r *review) unblock(w *waiter) (loan int64) {
 	h := r.holders[w.seat]
 	n := w.lacks()
-	_, room := r.roomFor(w, h.bytes-h.unsent+n)
+	room := r.roomAfterEviction(w)
 	fits := func(l *ledger) bool { return l.admits(h, n, room) }
 	r.closeStalled(fits)
 	if l := r.drained(); fits(l) {
@@ -284,7 +298,7 @@ func (r *review) enforceLimit() {
 		if !r.room.Assumed {
 			outside = max(outside, l.largest) // its own value may have taken the spare memory
 		}
-		if l.excess(0) <= l.limit/8+outside {
+		if l.excess(0) <= margin(l.limit)+outside {
 			return
 		}
 		h := r.heaviest((*holder).unreserved)

@@ -326,3 +326,63 @@ func TestNothingIsEvictedForARefusedClaim(t *testing.T) {
 		})
 	}
 }
+
+// Subscriptions may use spare memory. If the node evicted for them whenever a request waits, they would take the whole cache by steps.
+func TestUnreservedMemoryDoesNotEmptyTheCache(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := withRoom(48*mib, Room{Evictable: 300 * mib})
+		ends := ends{why: map[string]string{}}
+		subscriber := ends.open(b, "subscriber")
+		subscriber.Watch(func() Activity { return Activity{Serving: true} })
+		writer := b.Open(nil)
+		go func() {
+			for !subscriber.Ended() {
+				subscriber.Add(mib)
+				time.Sleep(5 * reviewPeriod)
+			}
+			subscriber.Close()
+		}()
+		for writes := 0; !subscriber.Ended(); writes++ {
+			if err := writer.Await(10 * mib); err != nil {
+				t.Errorf("write %d: %v", writes, err)
+			}
+			writer.EndRequest()
+			time.Sleep(reviewPeriod)
+		}
+		time.Sleep(time.Second)
+		ends.want(t, "at the end", "subscriber")
+		if evicted := b.room().Spare; evicted > 16*mib {
+			t.Errorf("%d MiB were evicted, want at most the 10 of a write and the 6 of the margin", evicted/mib)
+		}
+	})
+}
+
+// slowNode delays each review, as a busy machine does.
+type slowNode struct{ *cache }
+
+func (slowNode) Room() Room {
+	time.Sleep(time.Second)
+	return Room{}
+}
+
+func TestAGrowingPartDoesNotOutrunTheReviews(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := New(8 * mib)
+		b.Node = slowNode{}
+		ends := ends{why: map[string]string{}}
+		part := Part{Account: ends.open(b, "subscriber")}
+		part.Account.Watch(func() Activity { return Activity{Serving: true} })
+		taken := 0
+		for taken < 100*mib && !part.Account.Ended() {
+			taken += Step
+			part.Grow(taken)
+		}
+		if taken <= 9*mib || taken > 9*mib+paceStep {
+			t.Errorf("it ends with %d bytes, want one step more than the limit and its margin", taken)
+		}
+		part.Account.Close()
+		time.Sleep(time.Minute) // for the last review
+	})
+}

@@ -128,7 +128,7 @@ func (c *conn) subscribe(kind pubsub.TopicKind, name []byte) {
 	}
 	if _, known := s.names[kind][string(name)]; !known {
 		s.bytes += costOf(kind, len(name))
-		s.memory.Set(s.bytes)
+		s.memory.Grow(s.bytes)
 		s.names[kind][string(name)] = struct{}{}
 		if keyevents.CanReach(kind, name) {
 			c.port.keyEvents.Subscribe()

@@ -54,7 +54,13 @@ func TestGoodClientsBesideHostileOnes(t *testing.T) {
 		t.Run("full cache "+compress, func(t *testing.T) {
 			c := startWithHTTP(t, compress, "--memory", strconv.Itoa(*siegeMemoryFlag*mib))
 			fillCache(t, c)
+			before := countKeys(t, c)
 			withstandSiege(t, c, *siegeMemoryFlag*mib)
+			after := countKeys(t, c)
+			t.Logf("%d of %d keys are left", after, before)
+			if after < before/2 {
+				t.Errorf("no request needs that much memory")
+			}
 		})
 	}
 }
@@ -129,6 +135,20 @@ func fillCache(t *testing.T, c *livecluster.Cluster) {
 			t.Fatal(err)
 		}
 	}
+}
+
+func countKeys(t *testing.T, c *livecluster.Cluster) (count int) {
+	t.Helper()
+	conn := redisconn.Dial(t, c.Nodes[1].RESP)
+	suite.Eventually(t, "the keys are counted", func() error {
+		answer, err := conn.Do("DBSIZE")
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Sscanf(answer, ":%d", &count)
+		return err
+	})
+	return count
 }
 
 // besiege carries all attacks out at once, until each visitor has been served a while.
