@@ -23,11 +23,11 @@ const (
 // all possible positions at once: bit i of a set means that the first i items have matched. So each
 // byte takes one step per 64 items, whatever the pattern.
 type Pattern struct {
-	Never bool          // it has more items than a name has bytes, so nothing matches
-	n     int           // number of items
-	takes [256][]uint64 // by byte: bit i means that the i-th item matches it
-	stars []uint64      // bit i means that a star follows the first i items
-	at    []uint64      // the present positions
+	Never bool     // it has more items than a name has bytes, so nothing matches
+	n     int      // number of items
+	takes []uint64 // a row as long as stars for each byte: bit i means that the i-th item matches it
+	stars []uint64 // bit i means that a star follows the first i items
+	at    []uint64 // the present positions
 }
 
 // Compile parses a pattern for names of up to 4 KiB. Time and memory grow linearly with its length.
@@ -37,13 +37,8 @@ func Compile(pattern []byte) *Pattern { return compile(pattern, maxName) }
 func CompileForKeys(pattern []byte) *Pattern { return compile(pattern, maxKey) }
 
 func compile(pattern []byte, maxItems int) *Pattern {
-	g := &Pattern{}
 	words := min(len(pattern), maxItems)/64 + 1 // enough for the most items that it can have
-	memory := make([]uint64, (len(g.takes)+2)*words)
-	for b := range g.takes {
-		g.takes[b], memory = memory[:words], memory[words:]
-	}
-	g.stars, g.at = memory[:words], memory[words:]
+	g := &Pattern{takes: make([]uint64, 256*words), stars: make([]uint64, words), at: make([]uint64, words)}
 	for len(pattern) > 0 {
 		if pattern[0] == '*' {
 			g.stars[g.n/64] |= 1 << (g.n % 64)
@@ -57,15 +52,17 @@ func compile(pattern []byte, maxItems int) *Pattern {
 		item, size := parseItem(pattern)
 		pattern = pattern[size:]
 		g.n++
-		for b := range g.takes {
+		for b := range 256 {
 			if item.has(byte(b)) {
-				g.takes[b][g.n/64] |= 1 << (g.n % 64)
+				g.row(byte(b))[g.n/64] |= 1 << (g.n % 64)
 			}
 		}
 	}
 	g.at = g.at[:g.n/64+1]
 	return g
 }
+
+func (g *Pattern) row(b byte) []uint64 { return g.takes[int(b)*len(g.stars):] }
 
 // Match reports whether s matches the pattern.
 func (g *Pattern) Match(s []byte) bool {
@@ -75,7 +72,8 @@ func (g *Pattern) Match(s []byte) bool {
 	clear(g.at)
 	g.at[0] = 1
 	for _, b := range s {
-		takes, carry, reached := g.takes[b], uint64(0), uint64(0)
+		takes := g.row(b)
+		var carry, reached uint64
 		for w, at := range g.at {
 			next := (at<<1|carry)&takes[w] | at&g.stars[w]
 			carry = at >> 63

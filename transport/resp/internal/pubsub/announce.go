@@ -64,7 +64,7 @@ type topicName struct {
 	name string
 }
 
-// cost returns the bytes that a topic takes in a directory. A compiled pattern has a table with a row for each byte.
+// cost returns the bytes that a topic takes in a directory, at a node of any release. A compiled pattern has a row for each byte.
 func (t topicName) cost() int {
 	const entry = 64
 	if t.kind == PatternTopic {
