@@ -122,13 +122,13 @@ func (r *review) roomFor(w *waiter, largest int64) (now, best Room) {
 	return Room{Spare: best.Spare, ForReads: best.ForReads}, best
 }
 
-// roomAfterEviction returns the memory outside the budget that a blocked waiter can expect. Records are evicted for the waiter itself, and
-// for the overdraft that a full node tolerates. Further unreserved memory must go instead: it may grow into whatever eviction frees.
+// roomAfterEviction returns the memory outside the budget that a blocked waiter can expect. Records are evicted only for the largest
+// request and the margin. Further unreserved memory must go instead, because it may grow into whatever eviction frees.
 func (r *review) roomAfterEviction(w *waiter) Room {
 	h := r.holders[w.seat]
 	wanted := h.bytes - h.unsent + w.lacks()
 	_, room := r.roomFor(w, wanted)
-	mostSpare := wanted + margin(r.budget.Limit()) + r.room.ForReads
+	mostSpare := max(wanted, r.drained().largest) + margin(r.budget.Limit())
 	room.Evictable = min(room.Evictable, max(mostSpare-room.Spare, 0))
 	return room
 }
