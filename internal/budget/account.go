@@ -174,6 +174,19 @@ func (p *Part) Await(n int) error {
 	return nil
 }
 
+// AwaitCopy is Await for a buffer that is copied into a new one of n bytes. The old one usually counts as working memory. A read may
+// use that memory itself, see [Room]. So it reserves both buffers, unless the node can never have that much.
+func (p *Part) AwaitCopy(n int) error {
+	if p.Account != nil && p.Account.reading.Load() && p.charged > Allowance {
+		denied := p.Account.denied.Load()
+		if err := p.Account.Await(n); err != nil && !IsFinal(err) {
+			return err
+		}
+		p.Account.denied.Store(denied)
+	}
+	return p.Await(n)
+}
+
 // Shared is memory that several accounts of a node hold, such as a message for many subscribers. The budget counts it once.
 type Shared struct {
 	Size    int // bytes

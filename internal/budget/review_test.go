@@ -386,3 +386,26 @@ func TestAGrowingPartDoesNotOutrunTheReviews(t *testing.T) {
 		time.Sleep(time.Minute) // for the last review
 	})
 }
+
+func TestAReadReservesBothBuffersOfACopyIfTheNodeCanHaveThem(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		reads              bool
+		evictable, evicted int64
+	}{{true, 200 * mib, 22 * mib}, {true, 10 * mib, 0}, {false, 200 * mib, 0}} {
+		bubble.Test(t, func(t *testing.T) {
+			b := withRoom(48*mib, Room{Evictable: c.evictable})
+			reply := Part{Account: b.Open(nil)}
+			reply.Account.SetReading(c.reads)
+			for _, size := range []int{30 * mib, 40 * mib} {
+				if err := reply.AwaitCopy(size); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if evicted := b.room().Spare; evicted != c.evicted || reply.Account.Held() != 40*mib {
+				t.Errorf("%d bytes were evicted and %d are held, want %d and 40 MiB", evicted, reply.Account.Held(), c.evicted)
+			}
+			reply.Account.Close()
+		})
+	}
+}
