@@ -18,6 +18,7 @@
 //   - The other requests leave half of all memory to the largest one, which passes the queue. So it can finish while they wait.
 //   - Small requests pass the queue too, within a share of their own. Others pass a waiter that earlier requests hold up (overtaking.go).
 //   - Eviction begins only after the request's rights and quotas were checked (claims.go).
+//   - Eviction frees no more than the largest request and an eighth of the limit.
 //   - A connection is closed only if it holds more than [Allowance]. Either its client has stalled while others need that memory, or it
 //     has the most unreserved memory when the node runs out.
 //   - Memory that connections share counts once ([Shared]).
