@@ -48,11 +48,13 @@ func (c taggedClient) want(reply, commands string) {
 }
 
 // onJob calls do before a leader handles a forwarded job.
-func (c *scaleCluster) onJob(do func()) {
+func (c *scaleCluster) onJob(do func()) { c.onJobCall(func([]byte) { do() }) }
+
+func (c *scaleCluster) onJobCall(do func(request []byte)) {
 	const callFront = 25
 	c.Lag.Store(new(func(request []byte) {
 		if kindOfCall(request) == callFront && bytes.HasPrefix(request[1:], []byte{'j'}) {
-			do()
+			do(request)
 		}
 	}))
 }
@@ -125,11 +127,23 @@ func (c *scaleCluster) followerBeside(leader string) string {
 func TestSimALateForwardedScriptDoesNothing(t *testing.T) {
 	inRemoteGroup(t, func(t *testing.T, c *scaleCluster) {
 		const delay = 4 * time.Second
-		c.onJob(func() { time.Sleep(delay) })
+		leader := c.Nodes[c.Leader(c.group.ID)].Node
+		var answered atomic.Bool
+		c.onJobCall(func(request []byte) {
+			time.Sleep(delay)
+			// The call's deadline refuses it now. This copy stands for one that has stalled behind that check.
+			const deadlineBytes = 9
+			untimed := append([]byte{byte(kindOfCall(request))}, request[1:len(request)-deadlineBytes]...)
+			_, err := leader.HandleCall(t.Context(), shard.Caller{Node: c.entry, Member: true}, untimed)
+			answered.Store(err == nil)
+		})
 		client := c.connect(c.entry)
 		client.want("1", evalJob)
 		client.want("OK", "FLUSHALL")
 		time.Sleep(delay)
+		if !answered.Load() {
+			t.Error("the leader has not looked at the late script")
+		}
 		client.want("0", "EXISTS {t}id")
 	})
 }
