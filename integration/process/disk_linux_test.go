@@ -16,7 +16,10 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/suite"
 )
 
-const ballastFile = "ballast"
+const (
+	ballastFile = "ballast"
+	ballastStep = 4 << 20
+)
 
 // mountDisk gives the node, before its first start, a disk of that many MiB of its
 // own. The test is skipped where that is not permitted.
@@ -36,17 +39,55 @@ func mountDisk(n *livecluster.Node, mib int) {
 	})
 }
 
-// fillDisk leaves about that many MiB of the node's disk free.
+// fillDisk resizes the ballast, so that about that many MiB of the node's disk are free. The node may write meanwhile, so the ballast
+// grows in steps, and the disk is measured before each.
 func fillDisk(n *livecluster.Node, mib int64) {
 	n.T.Helper()
-	f, err := os.OpenFile(filepath.Join(n.Data, ballastFile), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	ballast, err := os.OpenFile(filepath.Join(n.Data, ballastFile), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		n.T.Fatal(err)
 	}
-	defer f.Close()
-	if err := syscall.Fallocate(int(f.Fd()), 0, 0, freeSpace(n)-mib<<20); err != nil {
-		n.T.Fatal(err)
+	defer ballast.Close()
+	for {
+		info, err := ballast.Stat()
+		if err != nil {
+			n.T.Fatal(err)
+		}
+		surplus := freeSpace(n) - mib<<20
+		if surplus <= 0 {
+			err = ballast.Truncate(max(info.Size()+surplus, 0))
+			if err != nil {
+				n.T.Fatal(err)
+			}
+			return
+		}
+		err = syscall.Fallocate(int(ballast.Fd()), 0, info.Size(), min(surplus, ballastStep))
+		if err != nil && !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EINTR) {
+			n.T.Fatal(err)
+		}
 	}
+}
+
+// fillSettledDisk is fillDisk for a node that may have snapshots to write, which take space and then free some. It returns once
+// writes are refused, and the free space has stayed the same meanwhile.
+func fillSettledDisk(c *livecluster.Cluster, n *livecluster.Node, mib int64) {
+	c.T.Helper()
+	suite.Eventually(c.T, "the disk stays full", func() error {
+		unfinished, err := filepath.Glob(filepath.Join(n.Data, "groups", "*", "snapshots", "*.tmp"))
+		if err != nil || len(unfinished) > 0 {
+			return fmt.Errorf("snapshots are being written: %q, %v", unfinished, err)
+		}
+		fillDisk(n, mib)
+		err = checkDiskFull(c, "refused")
+		if err != nil {
+			return err
+		}
+		drift := freeSpace(n) - mib<<20
+		if max(drift, -drift) >= 1<<20 {
+			return fmt.Errorf("the free space has changed by %d bytes", drift)
+		}
+		return nil
+	})
 }
 
 // freeSpace returns the bytes free on the node's disk.
@@ -133,8 +174,7 @@ func TestDeletesFreeAFullDisk(t *testing.T) {
 	for i := range 500 {
 		redis.Must(t, "HSET", "hash", fmt.Sprint("f", i), strings.Repeat("v", 100))
 	}
-	fillDisk(node, 31)
-	waitDiskFull(c, "refused")
+	fillSettledDisk(c, node, 31)
 	fresh, err := c.Dial(client.Config{}) // it has no session yet
 	if err != nil {
 		t.Fatal(err)
@@ -174,13 +214,15 @@ func TestDeletesFreeAFullDisk(t *testing.T) {
 // the client's own tries may have no time for an answer: then there is another.
 func waitDiskFull(c *livecluster.Cluster, key string) {
 	c.T.Helper()
-	suite.Eventually(c.T, "a write is refused", func() error {
-		err := c.SetOnce(c.T.Context(), key, []byte("v"))
-		if !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "disk full") {
-			return fmt.Errorf("got %v, want disk full", err)
-		}
-		return nil
-	})
+	suite.Eventually(c.T, "a write is refused", func() error { return checkDiskFull(c, key) })
+}
+
+func checkDiskFull(c *livecluster.Cluster, key string) error {
+	err := c.SetOnce(c.T.Context(), key, []byte("v"))
+	if !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "disk full") {
+		return fmt.Errorf("got %v, want disk full", err)
+	}
+	return nil
 }
 
 // TestWritesMoveAwayFromAFullDisk leaves less than --min-free on the disk of the
