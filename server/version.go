@@ -6,7 +6,7 @@ import (
 )
 
 // release is the version of this source. The Makefile reads it from here.
-const release = "v1.4.0"
+const release = "v1.5.0"
 
 // Version returns the version of Ringraft, such as v1.2.0. If the program was built from a commit
 // that does not have this tag, the commit follows: v1.2.0+3f2a9c1b.
