@@ -22,6 +22,9 @@ type Account struct {
 	pinned   atomic.Int64 // bytes of Shared memory
 	lastPin  atomic.Int64 // the size of the newest one
 
+	discardable atomic.Int64 // bytes, see discard.go
+	discard     atomic.Pointer[func()]
+
 	interrupt   sync.Once
 	interrupted chan struct{}
 

@@ -21,6 +21,7 @@
 //   - Eviction frees no more than the largest request and an eighth of the limit.
 //   - A connection is closed only if it holds more than [Allowance]. Either its client has stalled while others need that memory, or it
 //     has the most unreserved memory when the node runs out.
+//   - [Discardable] memory goes first.
 //   - Memory that connections share counts once ([Shared]).
 //
 // Locks are taken in this order: the connection's, the account's, the budget's. A review holds none while it calls out.

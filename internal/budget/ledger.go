@@ -31,6 +31,8 @@ type holder struct {
 	stuck   bool  // it has waited for StallTime, for its client or for memory
 	stalled bool  // it has waited that long for its client
 	leaving bool  // it has been closed or refused
+
+	discardable int64 // the part of bytes that this review can still ask for
 }
 
 // observe asks the connection what it is doing. The time before shortSince counts only for a request that was already waiting for its
@@ -49,16 +51,21 @@ func (s *seat) observe(waits bool, now, shortSince time.Time) *holder {
 		s.clock = progressClock{since: now, moved: moved}
 	}
 	s.clock.awaitsClient = !served && !waits
-	h := &holder{seat: s, pinned: a.pinned.Load(), waits: waits, leaving: a.Ended()}
-	a.mu.Lock()
-	h.bytes = s.charged.Load()
-	h.request = s.granted.Load()
-	a.mu.Unlock()
-	h.unsent = min(int64(activity.Unsent), h.bytes)
+	h := &holder{seat: s, pinned: a.pinned.Load(), waits: waits, leaving: a.Ended(), unsent: int64(activity.Unsent), discardable: a.discardable.Load()}
+	h.measure()
 	h.stuck = now.Sub(s.clock.since) >= StallTime
 	h.paused = now.Sub(s.clock.since) >= pauseTime && (activity.Unread || !waits)
 	h.stalled = h.stuck && h.paused
 	return h
+}
+
+// measure reads what the seat is charged for.
+func (h *holder) measure() {
+	h.account.mu.Lock()
+	defer h.account.mu.Unlock()
+	h.bytes = h.charged.Load()
+	h.request = h.granted.Load()
+	h.unsent = min(h.unsent, h.bytes)
 }
 
 // A forecast returns how many bytes a holder will have returned.

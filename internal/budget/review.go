@@ -11,9 +11,10 @@ import (
 // mildest first:
 //
 //  1. Wait for the running requests.
-//  2. Evict records.
-//  3. Close the connections of stalled clients.
-//  4. Refuse younger waiters that hold memory. That is only needed for a request that takes over half of all memory.
+//  2. Take back discardable memory.
+//  3. Evict records.
+//  4. Close the connections of stalled clients.
+//  5. Refuse younger waiters that hold memory. That is only needed for a request that takes over half of all memory.
 
 // review is one look at a budget.
 type review struct {
@@ -155,7 +156,10 @@ func (r *review) grant(waiters []*waiter) {
 				h.passed = overtaking{ticket: w.ticket, of: r.blocked[0].ticket}
 			}
 			l.count(h, -1)
-			*h = holder{seat: h.seat, bytes: h.bytes + n, request: h.request + n, unsent: h.unsent, pinned: h.pinned, leaving: h.leaving}
+			*h = holder{
+				seat: h.seat, bytes: h.bytes + n, request: h.request + n,
+				unsent: h.unsent, pinned: h.pinned, discardable: h.discardable, leaving: h.leaving,
+			}
 			l.count(h, 1)
 			if l.used > l.limit && h.request == l.largest {
 				r.budget.borrower.Store(h.seat) // first, so that the budget never looks exceeded
@@ -233,6 +237,9 @@ func (r *review) unblock(w *waiter) (loan int64) {
 	h := r.holders[w.seat]
 	n := w.lacks()
 	room := r.roomAfterEviction(w)
+	withoutEviction := room
+	withoutEviction.Evictable = 0
+	r.discardUntil(func() bool { return r.drained().admits(h, n, withoutEviction) })
 	fits := func(l *ledger) bool { return l.admits(h, n, room) }
 	r.closeStalled(fits)
 	if l := r.drained(); fits(l) {
@@ -289,9 +296,11 @@ func (r *review) refuseYounger(next *waiter, fits func(*ledger) bool) {
 
 // enforceLimit deals with memory that was taken without a reservation, or that records have taken since.
 func (r *review) enforceLimit() {
-	r.closeStalled(func(l *ledger) bool {
+	withinLimit := func(l *ledger) bool {
 		return l.used-l.limit <= min(l.largest, r.spareFor(l.largest)+r.room.ForReads+r.room.Evictable)
-	})
+	}
+	r.discardUntil(func() bool { return withinLimit(r.present()) })
+	r.closeStalled(withinLimit)
 	for {
 		l := r.ledger(afterClosing, func(h *holder) bool { return !h.leaving })
 		outside := r.spareFor(l.largest) + r.room.ForReads

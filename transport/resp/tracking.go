@@ -46,7 +46,7 @@ func clientTracking(c *conn, q command.Request, r *wire.Reply) error {
 		o.Prefixes = []string{""}
 	}
 	if c.session.Tracking == nil {
-		c.session.Tracking = tracking.NewClient(c.session.User(), c.session.Account)
+		c.session.Tracking = c.server.tracked.NewClient(c.session.User(), c.session.Account)
 	}
 	if redirect := o.To.(receiver).redirect; redirect != nil {
 		redirect.input.listen()

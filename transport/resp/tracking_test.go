@@ -2,10 +2,12 @@ package resp
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/readbatch"
 	"github.com/ringraft/ringraft/op"
 )
@@ -89,6 +91,75 @@ func TestWhatGoesByItselfIsTold(t *testing.T) {
 	}
 	c.gets("[invalidate [{k}oldest]]")
 	c.want("PING", "+PONG")
+}
+
+// cachingClient keeps the names of the keys that it may cache.
+type cachingClient struct {
+	*testClient
+	cached map[string]bool
+}
+
+// next applies the next message if it is an invalidation, and otherwise returns it.
+func (c cachingClient) next() (reply string) {
+	message := c.read()
+	keys, invalidates := strings.CutPrefix(message, "[invalidate ")
+	switch {
+	case !invalidates:
+		return message
+	case !strings.HasPrefix(keys, "["):
+		clear(c.cached)
+	default:
+		for _, key := range strings.Fields(strings.Trim(keys, "[]")) {
+			delete(c.cached, key)
+		}
+	}
+	return ""
+}
+
+func (c cachingClient) load(keys []string) {
+	c.t.Helper()
+	c.send("EXISTS " + strings.Join(keys, " "))
+	reply := c.next()
+	for reply == "" {
+		reply = c.next()
+	}
+	if reply != ":0" {
+		c.t.Fatalf("EXISTS: %s", reply)
+	}
+	for _, key := range keys {
+		c.cached[key] = true
+	}
+}
+
+// TestTrackedKeysBeyondTheMemoryAreInvalidated has clients that together read twice as many keys as the node can remember.
+func TestTrackedKeysBeyondTheMemoryAreInvalidated(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), Memory: budget.New(2 << 20)})
+	keys := make([]string, 3000)
+	for i := range keys {
+		keys[i] = fmt.Sprint("{k}", i)
+	}
+	var clients []cachingClient
+	for range 8 {
+		clients = append(clients, cachingClient{tracker(t, addr, ""), map[string]bool{}})
+	}
+	for some := range slices.Chunk(keys, 100) {
+		for _, c := range clients {
+			c.load(some)
+		}
+	}
+	writer := dial(t, addr)
+	for some := range slices.Chunk(keys, 100) {
+		writer.want("MSET "+strings.Join(some, " 1 ")+" 1", "+OK")
+	}
+	for i, c := range clients {
+		for len(c.cached) > 0 {
+			reply := c.next()
+			if reply != "" {
+				t.Fatalf("client %d still caches %d keys, and gets %s", i, len(c.cached), reply)
+			}
+		}
+	}
 }
 
 // tardyNode answers each GET as the state was when it came, but keeps the answer until the test lets it go.

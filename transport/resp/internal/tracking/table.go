@@ -50,8 +50,10 @@ func NewTable(ctx context.Context, cluster *caller.Caller, replicas Replicas, na
 func (x *Table) Wait() { x.followers.Wait() }
 
 // NewClient returns a client for [Table.Set].
-func NewClient(user *access.User, memory *budget.Account) *Client {
-	return &Client{user: user, keys: map[string]State{}, writes: map[string]*ownWrite{}, served: map[uint64]bool{}, databases: map[int]bool{}, memory: budget.Part{Account: memory}}
+func (x *Table) NewClient(user *access.User, memory *budget.Account) *Client {
+	t := &Client{user: user, keys: map[string]State{}, writes: map[string]*ownWrite{}, served: map[uint64]bool{}, databases: map[int]bool{}}
+	t.memory = memory.NewDiscardable(func() { x.discard(t) })
+	return t
 }
 
 // Client is a client that has CLIENT TRACKING on.
@@ -64,7 +66,7 @@ type Client struct {
 
 	// Under the table's lock.
 	keys   map[string]State // that the table remembers, and what the client has seen of them
-	memory budget.Part
+	memory budget.Discardable
 	bytes  int                  // of keys, prefixes and writes
 	writes map[string]*ownWrite // by key
 	served map[uint64]bool      // by group: the last answers of Serves
@@ -176,6 +178,18 @@ func (x *Table) drop(t *Client) {
 	for key := range t.keys {
 		x.forget(t, key)
 	}
+	t.keys = map[string]State{} // a map does not shrink
+}
+
+// discard frees the memory of a client's keys, and tells it to drop all that it has.
+func (x *Table) discard(t *Client) {
+	x.mu.Lock()
+	told := map[*Client][][]byte{}
+	if len(t.keys) > 0 {
+		x.drop(t)
+		told[t] = [][]byte{}
+	}
+	x.tell(told)
 }
 
 // listeners ranges over the clients that are told of all keys with a prefix of name.
