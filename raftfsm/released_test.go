@@ -17,6 +17,7 @@ var recordIn = flag.String("record", "", "record testdata/released with the code
 // releasedLevels has the feature level of each release, by its commit.
 var releasedLevels = map[string]uint64{
 	"15f3881a": 1, "b84eec65": 37, "23447685": 43, "8d108540": 49, "e0f8e567": 57, "a3bbd3d4": 58, "08cdcddc": 59,
+	"073c555e": 60,
 }
 
 // TestFullCacheReplaysAsReleased compares results and digests with those that each release computes for the same log. A difference means

@@ -32,6 +32,11 @@ var promised = map[string]struct {
 		59, []string{"bolt", "restoring", "shared", "witness"}, []string{"snapshot 8", "hash xxhash", "hash redis"},
 		[]string{"entry 3", "refill", "staged", "flush", "replace", "upload", "note-flush", "draft-string", "series"},
 	},
+	"073c555e": {
+		60, []string{"bolt", "restoring", "shared", "witness"},
+		[]string{"snapshot 8", "hash xxhash", "hash redis", "compressed", "dictionary", "lease", "full group"},
+		[]string{"entry 3", "refill", "staged", "flush", "replace", "upload", "note-flush", "draft-string", "series"},
+	},
 }
 
 func TestEveryReleaseOpensWhole(t *testing.T) {
