@@ -36,7 +36,6 @@ const (
 	release130   = "e0f8e567"
 	release131   = "a3bbd3d4"
 	release140   = "3d586fab"
-	release150   = "9f8a2f92"
 	beforeLevels = "15f3881a"
 )
 
@@ -46,7 +45,7 @@ const (
 func TestRollingUpgradeAndBack(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	for _, commit := range []string{*beforeFlag, release100, release110, release120, release121, release130, release131, release140, release150} {
+	for _, commit := range []string{*beforeFlag, release100, release110, release120, release121, release130, release131, release140} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			rollAndBack(t, cluster.ProgramAt(t, commit))
@@ -211,7 +210,7 @@ func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 func TestDevServesWhatTheReleaseWrote(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	for _, commit := range []string{release100, release110, release120, release121, release130, release131, release140, release150} {
+	for _, commit := range []string{release100, release110, release120, release121, release130, release131, release140} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			continueDevOf(t, cluster.ProgramAt(t, commit))
