@@ -95,19 +95,28 @@ func CheckEntry(b []byte) error {
 // empty and ready.
 type EntryBuilder struct {
 	ops      []byte
+	unused   int // bytes at the start of ops, see headRoom
 	count    int
 	marks    []byte
 	unmarked bool // an operation came without marks
 }
 
-// keptOps is how many bytes of memory a builder keeps for its next entry.
-const keptOps = 2 << 20
+const (
+	// keptOps is how many bytes of memory a builder keeps for its next entry.
+	keptOps = 2 << 20
+	// headRoom is left free before a first command that is longer. If the entry's head fits there, Build need not copy the command.
+	headRoom = 64 << 10
+)
 
 // Add appends an encoded command. The entry gets no marks.
 func (eb *EntryBuilder) Add(raw []byte) { eb.AddMarked(raw, nil) }
 
 // AddMarked appends an encoded command, with what AppendMarks returned for it.
 func (eb *EntryBuilder) AddMarked(raw, marks []byte) {
+	if len(raw) > keptOps && eb.count == 0 {
+		eb.ops = make([]byte, headRoom, headRoom+len(raw))
+		eb.unused = headRoom
+	}
 	eb.ops = append(eb.ops, raw...)
 	eb.marks = append(eb.marks, marks...)
 	eb.unmarked = eb.unmarked || marks == nil
@@ -116,16 +125,39 @@ func (eb *EntryBuilder) AddMarked(raw, marks []byte) {
 
 // Len returns the number of commands. Size returns their bytes.
 func (eb *EntryBuilder) Len() int  { return eb.count }
-func (eb *EntryBuilder) Size() int { return len(eb.ops) }
+func (eb *EntryBuilder) Size() int { return len(eb.ops) - eb.unused }
 
 // Build returns the entry, with the time of the leader and at most MaxKeys touches. It empties the
 // builder, and keeps its memory unless that is large.
 func (eb *EntryBuilder) Build(time int64, touches [][]byte) []byte {
-	size := len(eb.ops) + len(eb.marks) + 32
+	headBytes := len(eb.marks) + 32 // at most
 	for _, t := range touches {
-		size += len(t) + 5
+		headBytes += len(t) + 5
 	}
-	b := make([]byte, 0, size)
+	if headBytes <= eb.unused {
+		return eb.buildInPlace(time, touches)
+	}
+	b := make([]byte, 0, headBytes+eb.Size())
+	b = eb.appendHead(b, time, touches)
+	b = append(b, eb.ops[eb.unused:]...)
+	*eb = EntryBuilder{ops: reuse.Empty(eb.ops), marks: reuse.Empty(eb.marks)}
+	if cap(eb.ops) > keptOps {
+		eb.ops = nil
+	}
+	return b
+}
+
+// buildInPlace gives the builder's memory to the entry.
+func (eb *EntryBuilder) buildInPlace(time int64, touches [][]byte) []byte {
+	head := eb.appendHead(nil, time, touches)
+	entry := eb.ops[eb.unused-len(head):]
+	copy(entry, head)
+	*eb = EntryBuilder{}
+	return entry
+}
+
+// appendHead appends all that stands before the commands.
+func (eb *EntryBuilder) appendHead(b []byte, time int64, touches [][]byte) []byte {
 	if eb.unmarked || eb.count == 0 {
 		b = appendUint(appendArray(b, 4), entryFormat)
 	} else {
@@ -134,11 +166,5 @@ func (eb *EntryBuilder) Build(time int64, touches [][]byte) []byte {
 	b = appendInt(b, time)
 	b = appendKeys(b, touches)
 	b = append(b, mpArray32)
-	b = binary.BigEndian.AppendUint32(b, uint32(eb.count))
-	b = append(b, eb.ops...)
-	*eb = EntryBuilder{ops: reuse.Empty(eb.ops), marks: reuse.Empty(eb.marks)}
-	if cap(eb.ops) > keptOps {
-		eb.ops = nil
-	}
-	return b
+	return binary.BigEndian.AppendUint32(b, uint32(eb.count))
 }
