@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ringraft/ringraft/internal/sys/longcopy"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm/internal/frame"
@@ -50,6 +51,15 @@ func (s *snapshot) part(b []byte, slot uint16) (_ []byte, changed *changes, done
 		b, changed, done = s.piece(b, slot)
 	}
 	return b, changed, done
+}
+
+// withRoom enlarges a part for a long value, and for the records around it. Otherwise the next one would have the value copied again.
+func withRoom(part []byte, valueBytes int) []byte {
+	if valueBytes <= max(cap(part)-len(part), snapfile.PartBytes) {
+		return part
+	}
+	larger := make([]byte, 0, len(part)+valueBytes+2*snapfile.PartBytes)
+	return longcopy.Append(larger, part)
 }
 
 // measure returns the encoded length of a slot's records that are not written yet. Like Persist, it lets Apply in between pieces.

@@ -196,7 +196,7 @@ func (r *Reader) enlarge(filled, n int) (size int, err error) {
 	switch {
 	case filled == 0:
 		size = min(n, LongStep)
-	case !r.Trusted || n <= budget.LongValue || filled < lastStep:
+	case !r.Trusted || filled < lastStep:
 		for size > 2*filled { // the last step doubles too, so all earlier allocations together are smaller
 			size = (size + 1) / 2
 		}
