@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"io"
 	"sync"
 	"sync/atomic"
@@ -11,14 +12,19 @@ import (
 
 // This file lets an archive read a replica's log and snapshots.
 
-// entryOverhead is about what an entry takes on disk beside its command, in bytes.
-const entryOverhead = 64
+const (
+	// entryOverhead is about what an entry takes on disk beside its command, in bytes.
+	entryOverhead = 64
+	// wholeEntryBytes is the size up to which an archive reads an entry at once. A batch of short writes is smaller.
+	wholeEntryBytes = 2 << 20
+)
 
 // retention keeps entries that a snapshot has made needless, until an archive has them. Beyond a bound it keeps none: the archive needs
 // a new base then anyway.
 type retention struct {
-	most func() int64  // bytes; nil keeps nothing
-	from atomic.Uint64 // the first index to keep; 0 is all
+	most       func() int64             // bytes; nil keeps nothing
+	entryBytes func(index uint64) int64 // or 0 if the entry must be read for that
+	from       atomic.Uint64            // the first index to keep; 0 is all
 
 	mu       sync.Mutex
 	measured logRange // so that a long outage reads each entry once
@@ -45,17 +51,28 @@ func (r *retention) spare(logs raft.LogStore, first, to uint64) uint64 {
 	}
 	most, m := r.most(), &r.measured
 	for m.next = max(m.next, from, first); m.next <= to && m.bytes <= most && !r.exceeded; m.next++ {
-		var entry raft.Log
-		if err := logs.GetLog(m.next, &entry); err != nil {
+		size, err := r.measure(logs, m.next)
+		if err != nil {
 			return to
 		}
-		m.bytes += int64(len(entry.Data)) + entryOverhead
+		m.bytes += size
 	}
 	r.exceeded = r.exceeded || m.bytes > most
 	if r.exceeded {
 		return to
 	}
 	return max(from, first, 1) - 1
+}
+
+// measure reads an entry only if the store does not know its size.
+func (r *retention) measure(logs raft.LogStore, index uint64) (int64, error) {
+	stored := r.entryBytes(index)
+	if stored > 0 {
+		return stored, nil
+	}
+	var entry raft.Log
+	err := logs.GetLog(index, &entry)
+	return int64(len(entry.Data)) + entryOverhead, err
 }
 
 // Retain keeps the entries from an index on, within Config.Retention. Before the first call, all are kept.
@@ -71,13 +88,34 @@ func (r *Replica) Fingerprint(index uint64) (uint64, error) {
 		return 0, err
 	}
 	var entry raft.Log
-	if err := r.logs.GetLog(index, &entry); err != nil {
+	rest, err := r.openEntry(index, &entry)
+	if err != nil {
 		return 0, err
 	}
-	return xxhash.Sum64(entry.Data) ^ entry.Term, nil
+	if rest == nil {
+		return xxhash.Sum64(entry.Data) ^ entry.Term, nil
+	}
+	hash := xxhash.New()
+	_, err = io.Copy(hash, io.MultiReader(bytes.NewReader(entry.Data), rest))
+	return hash.Sum64() ^ entry.Term, err
+}
+
+// EntriesInParts is Entries that leaves long commands on disk. visit then gets their first bytes, and a reader of the rest, which stays
+// valid while the log has the entry. rest is nil for a whole command.
+func (r *Replica) EntriesInParts(after uint64, visit func(index uint64, first []byte, rest *io.LimitedReader) (more bool)) error {
+	return r.visitCommands(after, r.openEntry, visit)
+}
+
+// openEntry is [storage.Replica.OpenEntry] for the log as Raft sees it.
+func (r *Replica) openEntry(index uint64, entry *raft.Log) (rest *io.LimitedReader, err error) {
+	unwritten := r.logs.shown()
+	if unwritten != nil && index >= unwritten[0].Index || r.store.EntryBytes(index) <= wholeEntryBytes {
+		return nil, r.logs.GetLog(index, entry)
+	}
+	return r.store.OpenEntry(index, entry)
 }
 
 // OpenSnapshot opens the newest snapshot. Without any, it returns an empty one at index 0.
-func (r *Replica) OpenSnapshot() (state io.ReadCloser, index uint64, bytes int64, err error) {
+func (r *Replica) OpenSnapshot() (state io.ReadCloser, index uint64, size int64, err error) {
 	return r.openSnapshot()
 }

@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"sync"
 	"time"
 
@@ -83,6 +84,14 @@ func (r *Replica) EntryBytes(index uint64) int64 {
 		return 0
 	}
 	return r.shared.EntryBytes(index)
+}
+
+// OpenEntry is [sharedlog.View.OpenEntry]. Other kinds of log read the whole entry.
+func (r *Replica) OpenEntry(index uint64, entry *raft.Log) (rest *io.LimitedReader, err error) {
+	if r.shared == nil {
+		return nil, r.Logs.GetLog(index, entry)
+	}
+	return r.shared.OpenEntry(index, entry)
 }
 
 // WriteError returns the error of the last write to the log or the stable store, or nil if it

@@ -83,8 +83,9 @@ type Log interface {
 
 	// Fingerprint returns a hash of an applied entry, or 0 if the log begins just behind it.
 	Fingerprint(index uint64) (uint64, error)
-	// Entries calls visit with the applied commands behind an index, until it returns false.
-	Entries(after uint64, visit func(index uint64, command []byte) (more bool)) error
+	// Entries calls visit with the applied commands behind an index, until it returns false. Of a long command, it may pass only the first
+	// bytes, and a reader of the rest, which stays valid as long as the entry is retained. Otherwise rest is nil.
+	Entries(after uint64, visit func(index uint64, first []byte, rest *io.LimitedReader) (more bool)) error
 	// Flushes is that of raftfsm.FSM.
 	Flushes(after uint64) (flushes []raftfsm.Flush, behind uint64)
 	// Retain keeps the entries from an index on, as long as the disk allows. At first, all are kept.

@@ -102,7 +102,8 @@ func (r *recorder) overlap() Position {
 		}
 	}
 	mark := r.state.Mark()
-	return must(w.Put(r.t.Context(), SegmentEnd{Index: mark.Index, Digest: mark.Digest, Sole: r.sole})).Position
+	segment, _, err := w.Put(r.t.Context(), SegmentEnd{Index: mark.Index, Digest: mark.Digest, Sole: r.sole})
+	return must(segment, err).Position
 }
 
 func (r *recorder) point(at int, reason string) {

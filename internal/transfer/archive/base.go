@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"io"
-	"sync"
 
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -13,15 +12,7 @@ import (
 
 // PutBase stores a snapshot of so many bytes, and returns the size of the object.
 func (a *Archive) PutBase(ctx context.Context, at Position, snapshot io.Reader, bytes int64) (size int64, err error) {
-	packed, sink := io.Pipe()
-	var packing sync.WaitGroup
-	defer packing.Wait()
-	defer packed.Close()
-	packing.Go(func() { sink.CloseWithError(a.pack(sink, snapshot, a.keys.Recipients)) })
-	source := &meteredReader{source: packed, progress: func(n int) { size += int64(n) }, interrupted: ctx.Err}
-	most := bytes + bytes/100 + blockBytes // if nothing can be compressed
-	err = a.store.Upload(ctx, Base{Position: at}.name(), source, most)
-	return size, err
+	return a.upload(ctx, Base{Position: at}.name(), bytes, func(out io.Writer) error { return a.pack(out, snapshot, a.keys.Recipients) })
 }
 
 // loadBase gives an empty state machine the state of a base.

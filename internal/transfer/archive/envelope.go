@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"sync"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/s2"
@@ -93,6 +94,19 @@ func (a *Archive) put(ctx context.Context, name string, content []byte, recipien
 		return 0, err
 	}
 	return int64(packed.Len()), a.store.Put(ctx, name, packed.Bytes())
+}
+
+// upload stores the object that write packs from about so many bytes, without having it in memory. It returns the size of the object.
+func (a *Archive) upload(ctx context.Context, name string, plainBytes int64, write func(out io.Writer) error) (size int64, err error) {
+	packed, sink := io.Pipe()
+	var packing sync.WaitGroup
+	defer packing.Wait()
+	defer packed.Close()
+	packing.Go(func() { sink.CloseWithError(write(sink)) })
+	source := &meteredReader{source: packed, progress: func(n int) { size += int64(n) }, interrupted: ctx.Err}
+	most := plainBytes + plainBytes/100 + blockBytes // if nothing can be compressed
+	err = a.store.Upload(ctx, name, source, most)
+	return size, err
 }
 
 // unpack passes the content of an object to decode. An error of decode counts as damage.

@@ -31,6 +31,8 @@ type SegmentWriter struct {
 	segment Segment
 	packer  *packer
 	packed  bytes.Buffer
+	sink    struct{ io.Writer } // of the packer: packed, or a running upload
+	last    *io.LimitedReader   // the command of AddLast, or nil
 	numbers []byte
 	flushes []flushNote
 }
@@ -44,8 +46,10 @@ func (w *SegmentWriter) Begin(a *Archive, after Position) error {
 	w.segment = Segment{Position: after, After: after.Index}
 	reuse.Poison(w.packed.Bytes())
 	w.packed.Reset()
+	w.last = nil
 	w.flushes = nil
-	if err := w.packer.begin(&w.packed, a.firstLine(), a.keys.Recipients); err != nil {
+	w.sink.Writer = &w.packed
+	if err := w.packer.begin(&w.sink, a.firstLine(), a.keys.Recipients); err != nil {
 		return err
 	}
 	return w.writeNumbers(after.Group, uint64(after.Began), after.Index)
@@ -62,20 +66,36 @@ func (w *SegmentWriter) writeNumbers(numbers ...uint64) error {
 
 // Add appends the next command of the log.
 func (w *SegmentWriter) Add(index uint64, command []byte) error {
-	entry, err := op.DecodeEntry(command)
-	if err != nil {
-		return fmt.Errorf("entry %d: %w", index, err)
-	}
-	w.segment.Time = max(w.segment.Time, entry.Time)
-	w.segment.Bytes += int64(len(command))
-	if err := w.writeNumbers(index, uint64(len(command))); err != nil {
+	if err := w.announce(index, command, int64(len(command))); err != nil {
 		return err
 	}
 	if len(command) > blockBytes {
 		w.packed.Grow(len(command) + blockBytes) // doubling would need several times as much
 	}
-	_, err = w.packer.Write(command)
+	_, err := w.packer.Write(command)
 	return err
+}
+
+// AddLast is Add for a long command that ends the segment. Put packs it while the store reads, and makes no copy. first must be
+// enough for [op.DecodeEntry]. rest has the other bytes, and may be nil.
+func (w *SegmentWriter) AddLast(index uint64, first []byte, rest *io.LimitedReader) error {
+	w.last = &io.LimitedReader{R: bytes.NewReader(first), N: int64(len(first))}
+	if rest != nil {
+		w.last.R = io.MultiReader(w.last.R, rest)
+		w.last.N += rest.N
+	}
+	return w.announce(index, first, w.last.N)
+}
+
+// announce writes what stands before a command, given its first bytes.
+func (w *SegmentWriter) announce(index uint64, first []byte, length int64) error {
+	entry, err := op.DecodeEntry(first)
+	if err != nil {
+		return fmt.Errorf("entry %d: %w", index, err)
+	}
+	w.segment.Time = max(w.segment.Time, entry.Time)
+	w.segment.Bytes += length
+	return w.writeNumbers(index, uint64(length))
 }
 
 // AddFlush notes a flush in the last command.
@@ -83,11 +103,12 @@ func (w *SegmentWriter) AddFlush(f raftfsm.Flush) {
 	w.flushes = append(w.flushes, flushNote{Timeline: w.segment.Timeline, Flush: f, time: w.segment.Time})
 }
 
-// Size returns about how many bytes the object has so far. After Put it is exact.
+// Size returns about how many bytes the object has so far.
 func (w *SegmentWriter) Size() int { return w.packed.Len() }
 
-// Shrink frees the writer's memory if it has more than so many bytes.
+// Shrink lets go of the command of AddLast, and of the writer's own memory if it has more than so many bytes.
 func (w *SegmentWriter) Shrink(most int) {
+	w.last = nil
 	if w.packed.Cap() > most {
 		w.packed = bytes.Buffer{}
 	}
@@ -101,22 +122,43 @@ type SegmentEnd struct {
 	Sole        bool   // see Segment
 }
 
-// Put ends the segment, and stores it.
-func (w *SegmentWriter) Put(ctx context.Context, end SegmentEnd) (Segment, error) {
+// Put ends the segment, and stores it. It returns the size of the object.
+func (w *SegmentWriter) Put(ctx context.Context, end SegmentEnd) (_ Segment, size int64, err error) {
 	s := w.segment
 	s.Index = end.Index
 	s.Fingerprint = end.Fingerprint
 	s.Sole = end.Sole
-	if err := w.writeNumbers(0, end.Index, end.Digest); err != nil {
-		return s, err
-	}
-	if err := w.packer.end(); err != nil {
-		return s, err
-	}
 	if err := w.archive.putFlushNotes(ctx, w.flushes); err != nil {
-		return s, err
+		return s, 0, err
 	}
-	return s, w.archive.store.Put(ctx, s.name(), w.packed.Bytes())
+	if w.last != nil {
+		plainBytes := int64(w.packed.Len()) + w.last.N
+		size, err = w.archive.upload(ctx, s.name(), plainBytes, func(out io.Writer) error { return w.finishInto(out, end) })
+		return s, size, err
+	}
+	if err := w.finish(end); err != nil {
+		return s, 0, err
+	}
+	return s, int64(w.packed.Len()), w.archive.store.Put(ctx, s.name(), w.packed.Bytes())
+}
+
+// finishInto writes the whole object: what is packed already, and then the rest.
+func (w *SegmentWriter) finishInto(out io.Writer, end SegmentEnd) error {
+	if _, err := out.Write(w.packed.Bytes()); err != nil {
+		return err
+	}
+	w.sink.Writer = out
+	if _, err := io.CopyN(w.packer, w.last, w.last.N); err != nil {
+		return fmt.Errorf("packing entry %d: %w", end.Index, err) // a bare io.EOF would complete the object
+	}
+	return w.finish(end)
+}
+
+func (w *SegmentWriter) finish(end SegmentEnd) error {
+	if err := w.writeNumbers(0, end.Index, end.Digest); err != nil {
+		return err
+	}
+	return w.packer.end()
 }
 
 // logEntry is a command of a group's log.

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/transfer/archive"
+	"github.com/ringraft/ringraft/op"
 )
 
 const (
@@ -58,7 +60,7 @@ func (u *logUploader) run(ctx context.Context) {
 
 // catchUp uploads all that is applied now. Without new entries, it asks the store only if the coordinator is waiting.
 func (u *logUploader) catchUp(ctx context.Context, hurried bool) error {
-	release, err := u.takeTurn(ctx)
+	release, err := takeTurn(ctx, u.turn)
 	if err != nil {
 		return err
 	}
@@ -86,7 +88,7 @@ func (u *logUploader) catchUp(ctx context.Context, hurried bool) error {
 
 // extend is catchUp for a replica that may not lead. It begins no timeline.
 func (u *logUploader) extend(ctx context.Context) error {
-	release, err := u.takeTurn(ctx)
+	release, err := takeTurn(ctx, u.turn)
 	if err != nil {
 		return err
 	}
@@ -120,10 +122,11 @@ func (u *logUploader) extendTo(ctx context.Context, index uint64) error {
 	return u.extend(ctx)
 }
 
-func (u *logUploader) takeTurn(ctx context.Context) (release func(), err error) {
+// takeTurn fills a channel with room for one.
+func takeTurn(ctx context.Context, turn chan struct{}) (release func(), err error) {
 	select {
-	case u.turn <- struct{}{}:
-		return func() { <-u.turn }, nil
+	case turn <- struct{}{}:
+		return func() { <-turn }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -229,15 +232,22 @@ func (u *logUploader) putSegment(ctx context.Context, store *archive.Archive, la
 	if err := w.Begin(store, after); err != nil {
 		return err
 	}
-	end, err := u.fill(w, after.Index, last)
+	end, long, err := u.fill(w, after.Index, last)
 	if err != nil {
 		return err
 	}
-	segment, err := w.Put(ctx, end)
+	if long { // the store may have a part of it in memory
+		release, err := takeTurn(ctx, u.longTurn)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
+	segment, size, err := w.Put(ctx, end)
 	if err != nil {
 		return err
 	}
-	u.health.noteUpload(int64(w.Size()))
+	u.health.noteUpload(size)
 	u.update(func(p *progress) {
 		p.End = segment.Position
 		p.Replay += replayCost(segment)
@@ -245,24 +255,38 @@ func (u *logUploader) putSegment(ctx context.Context, store *archive.Archive, la
 	return nil
 }
 
-// fill adds entries until the segment is full or has reached end, and returns its real end.
-func (u *logUploader) fill(w *archive.SegmentWriter, after uint64, end archive.SegmentEnd) (archive.SegmentEnd, error) {
+// fill adds entries until the segment is full or has reached end, and returns its real end. long means that its last entry is packed during
+// the upload.
+func (u *logUploader) fill(w *archive.SegmentWriter, after uint64, end archive.SegmentEnd) (_ archive.SegmentEnd, long bool, err error) {
 	var failure error
 	var commands int
 	flushes, remembered := u.log.Flushes(after)
-	err := u.log.Entries(after, func(index uint64, command []byte) bool {
+	err = u.log.Entries(after, func(index uint64, command []byte, rest *io.LimitedReader) bool {
 		if index > end.Index {
 			return false
 		}
-		failure = w.Add(index, command)
-		if index <= remembered { // the replica has loaded a snapshot since
+		searched := index <= remembered // the replica has loaded a snapshot since, and does not know its flushes
+		long = lengthOf(command, rest) > 2*u.segmentBytes
+		if rest != nil && (!long || searched || !hasWholeHead(command)) {
+			command, failure = readWhole(command, rest)
+			rest = nil
+		}
+		switch {
+		case failure != nil:
+			return false
+		case long:
+			failure = w.AddLast(index, command, rest)
+		default:
+			failure = w.Add(index, command)
+		}
+		if searched {
 			flushes = append(archive.FlushesIn(index, command), flushes...)
 		}
 		for ; len(flushes) > 0 && flushes[0].Index == index; flushes = flushes[1:] {
 			w.AddFlush(flushes[0])
 		}
 		commands += len(command)
-		full := w.Size() >= u.segmentBytes || commands >= mostCommands
+		full := long || w.Size() >= u.segmentBytes || commands >= mostCommands
 		if full && index < end.Index {
 			end.Index = index
 			end.Digest = u.log.DigestAt(index)
@@ -270,8 +294,29 @@ func (u *logUploader) fill(w *archive.SegmentWriter, after uint64, end archive.S
 		return failure == nil && index < end.Index
 	})
 	if err := cmp.Or(err, failure); err != nil {
-		return end, err
+		return end, long, err
 	}
 	end.Fingerprint, err = u.log.Fingerprint(end.Index)
-	return end, err
+	return end, long, err
+}
+
+// lengthOf returns the bytes of a command. rest may be nil.
+func lengthOf(first []byte, rest *io.LimitedReader) int {
+	if rest == nil {
+		return len(first)
+	}
+	return len(first) + int(rest.N)
+}
+
+// hasWholeHead reports whether the first bytes of an entry reach its commands. Long touches can stand before them.
+func hasWholeHead(first []byte) bool {
+	_, err := op.DecodeEntry(first)
+	return err == nil
+}
+
+func readWhole(first []byte, rest *io.LimitedReader) ([]byte, error) {
+	command := make([]byte, lengthOf(first, rest))
+	copy(command, first)
+	_, err := io.ReadFull(rest, command[len(first):])
+	return command, err
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"io"
 	"math"
 
 	"github.com/ringraft/ringraft/internal/archiver/source"
@@ -72,8 +73,8 @@ func (l archiveLog) Fingerprint(index uint64) (uint64, error) {
 	return l.g.Raft.Fingerprint(index)
 }
 
-func (l archiveLog) Entries(after uint64, visit func(index uint64, command []byte) bool) error {
-	return l.g.Raft.Entries(after, visit)
+func (l archiveLog) Entries(after uint64, visit func(index uint64, first []byte, rest *io.LimitedReader) bool) error {
+	return l.g.Raft.EntriesInParts(after, visit)
 }
 
 func (l archiveLog) Flushes(after uint64) ([]raftfsm.Flush, uint64) {

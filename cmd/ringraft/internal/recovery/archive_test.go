@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -125,6 +126,30 @@ func TestUndoEvictsOnlyIfItMay(t *testing.T) {
 	s.wantValues("old:0", "")
 	s.run("undo old: --to before-flush --yes --may-evict").Check(t, 0, "30 restored, 0 reverted, 0 deleted\n", `keys were evicted: "oldest", "new:0", `)
 	s.wantValues("oldest", "")
+}
+
+// TestUndoBringsLongValuesBack, whose entries go from the log to the archive in parts.
+func TestUndoBringsLongValuesBack(t *testing.T) {
+	t.Parallel()
+	for name, cfg := range map[string]server.Config{"shared": {Log: "shared"}, "cache": {Cache: true}, "bolt": {Log: "bolt"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cfg.Data = t.TempDir()
+			cfg.Init = []server.Member{{ID: "n1", Peer: "127.0.0.1:1"}}
+			cfg.Groups = 2
+			cfg.Slots = testhash.Hash().String()
+			s := newArchivedShell(t, cfg)
+			s.run("archive base").Check(t, 0, "each group has a new base\n", "")
+			values := []string{strings.Repeat("first", 2<<20), strings.Repeat("second", 2<<20)}
+			s.send(fmt.Sprint("set short 1, set k0 ", values[0], ", set short 2, set k1 ", values[1], ", flushall"))
+			s.run("undo k --to before-flush --yes").Check(t, 0, "2 restored, 0 reverted, 0 deleted\n", "restore point")
+			restored, err := redis.Strings(s.redis.Do("mget", "k0", "k1"))
+			if err != nil || !slices.Equal(restored, values) {
+				t.Errorf("the values differ, with the error %v", err)
+			}
+			wantOutput(t, s.run("archive verify"), 0, "\nok\n")
+		})
+	}
 }
 
 func TestUndoRefusesBadInput(t *testing.T) {
