@@ -5,6 +5,11 @@ require 'Symfony/Component/Cache/autoload.php';
 
 use Symfony\Component\Cache\Adapter\RedisTagAwareAdapter;
 
+// phpredis reports a failed send only as a notice, and Symfony then takes an invalidation for done.
+set_error_handler(function (int $level, string $message): bool {
+    throw new RedisException($message);
+}, E_NOTICE);
+
 // Each request of PHP has its own connection.
 function cache(): RedisTagAwareAdapter
 {
@@ -41,7 +46,7 @@ $rows = array_fill(0, (int) getenv('ROWS'), 0);
 while ($line = fgets(STDIN)) {
     try {
         echo answer($rows, ...array_slice(explode(' ', trim($line)), 1)), "\n";
-    } catch (Exception $e) {
+    } catch (Throwable $e) {
         echo 'error: ', json_encode($e->getMessage()), "\n";
     }
 }
