@@ -61,7 +61,7 @@ func checkFrameworks(t *testing.T, s system) {
 	admin := s.access().login
 	service := startService(t, s.access())
 	all := startFrameworks(t, service, admin.asTenant())
-	setDownAfter(t, s, time.Hour)
+	stopAutomaticFailovers(t, s)
 	fillCache(t, s, capacity)
 	tenant := open(t, redis.NewClient(&redis.Options{Addr: service, Password: admin.password, DB: admin.asTenant().database, ReadTimeout: patience}))
 	for _, f := range all {
@@ -79,9 +79,7 @@ func checkFrameworks(t *testing.T, s system) {
 		}
 	}
 
-	tenant.Wait(t.Context(), len(s.members())-1, time.Minute) // Redis replicates later
-	setDownAfter(t, s, time.Second)
-	s.master().process.Kill()
+	killMaster(t, s)
 	for _, f := range all {
 		f.changeEachRow(t, 3)
 		f.must(t, "clear 4")
@@ -89,8 +87,9 @@ func checkFrameworks(t *testing.T, s system) {
 	}
 }
 
-// setDownAfter is for Redis, whose Sentinels would replace a master that runs a long script. The script's deletes would be lost.
-func setDownAfter(t *testing.T, s system, d time.Duration) {
+// stopAutomaticFailovers is for Redis. Its Sentinels would replace a master that runs a long script, or stalls on a busy machine. The
+// deletes that the replicas lack would be lost.
+func stopAutomaticFailovers(t *testing.T, s system) {
 	control, isRedis := s.(*redisSentinel)
 	if !isRedis {
 		return
@@ -98,10 +97,38 @@ func setDownAfter(t *testing.T, s system, d time.Duration) {
 	control.awaitHealth()
 	for _, address := range control.way.addresses {
 		c := open(t, redis.NewClient(&redis.Options{Addr: address, TLSConfig: control.admin.tls}))
-		if err := c.Do(t.Context(), "SENTINEL", "SET", "mymaster", "down-after-milliseconds", d.Milliseconds()).Err(); err != nil {
+		if err := c.Do(t.Context(), "SENTINEL", "SET", "mymaster", "down-after-milliseconds", time.Hour.Milliseconds()).Err(); err != nil {
 			t.Fatal(err)
 		}
 	}
+	control.awaitHealth() // one may have begun before
+}
+
+// killMaster leaves the failover to Ringraft. Redis first replicates all writes, and then gets exactly one failover: Sentinels that
+// elect by themselves can promote a second replica, which lacks the invalidations at the first.
+func killMaster(t *testing.T, s system) {
+	control, isRedis := s.(*redisSentinel)
+	if !isRedis {
+		s.master().process.Kill()
+		return
+	}
+	master, replicas := s.master(), len(s.members())-1
+	c := master.connect(control.admin)
+	defer c.Close()
+	eventually(t, "all replicas have all writes", func() error {
+		p := c.Pipeline()
+		p.Set(t.Context(), "last write", "", 0) // WAIT covers the log up to the connection's own last write
+		confirmed := p.Do(t.Context(), "WAIT", replicas, time.Second.Milliseconds())
+		_, err := p.Exec(t.Context())
+		if confirmed.Val() != int64(replicas) {
+			return fmt.Errorf("%v do, %v", confirmed.Val(), err)
+		}
+		return nil
+	})
+	master.process.Kill()
+	sentinel := redis.NewSentinelClient(&redis.Options{Addr: control.way.addresses[0], TLSConfig: control.admin.tls})
+	defer sentinel.Close()
+	eventually(t, "a failover begins", func() error { return sentinel.Failover(t.Context(), "mymaster").Err() })
 }
 
 func (f framework) changeEachRow(t *testing.T, version int) {
