@@ -33,7 +33,6 @@ type destination struct {
 	location     string
 	segmentBytes int
 	writers      chan *archive.SegmentWriter // the free lanes
-	longTurn     chan struct{}               // is full while a lane uploads a long entry
 	baseTurn     chan baseFailure            // is empty while a base is uploaded
 	health       health
 	coordinator  *coordinator
@@ -53,7 +52,7 @@ type destination struct {
 func newDestination(cfg Config, cluster source.Cluster, location string) *destination {
 	d := &destination{
 		cfg: cfg, cluster: cluster, location: location,
-		writers: make(chan *archive.SegmentWriter, lanes), longTurn: make(chan struct{}, 1), baseTurn: make(chan baseFailure, 1),
+		writers: make(chan *archive.SegmentWriter, lanes), baseTurn: make(chan baseFailure, 1),
 	}
 	d.baseTurn <- baseFailure{}
 	d.segmentBytes = int(min(max(cmp.Or(cfg.Memory, 1<<30)/segmentShare, leastSegment), mostSegment))

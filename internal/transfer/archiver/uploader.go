@@ -60,7 +60,7 @@ func (u *logUploader) run(ctx context.Context) {
 
 // catchUp uploads all that is applied now. Without new entries, it asks the store only if the coordinator is waiting.
 func (u *logUploader) catchUp(ctx context.Context, hurried bool) error {
-	release, err := takeTurn(ctx, u.turn)
+	release, err := u.takeTurn(ctx)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (u *logUploader) catchUp(ctx context.Context, hurried bool) error {
 
 // extend is catchUp for a replica that may not lead. It begins no timeline.
 func (u *logUploader) extend(ctx context.Context) error {
-	release, err := takeTurn(ctx, u.turn)
+	release, err := u.takeTurn(ctx)
 	if err != nil {
 		return err
 	}
@@ -122,11 +122,10 @@ func (u *logUploader) extendTo(ctx context.Context, index uint64) error {
 	return u.extend(ctx)
 }
 
-// takeTurn fills a channel with room for one.
-func takeTurn(ctx context.Context, turn chan struct{}) (release func(), err error) {
+func (u *logUploader) takeTurn(ctx context.Context) (release func(), err error) {
 	select {
-	case turn <- struct{}{}:
-		return func() { <-turn }, nil
+	case u.turn <- struct{}{}:
+		return func() { <-u.turn }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -232,16 +231,9 @@ func (u *logUploader) putSegment(ctx context.Context, store *archive.Archive, la
 	if err := w.Begin(store, after); err != nil {
 		return err
 	}
-	end, long, err := u.fill(w, after.Index, last)
+	end, err := u.fill(w, after.Index, last)
 	if err != nil {
 		return err
-	}
-	if long { // the store may have a part of it in memory
-		release, err := takeTurn(ctx, u.longTurn)
-		if err != nil {
-			return err
-		}
-		defer release()
 	}
 	segment, size, err := w.Put(ctx, end)
 	if err != nil {
@@ -255,18 +247,17 @@ func (u *logUploader) putSegment(ctx context.Context, store *archive.Archive, la
 	return nil
 }
 
-// fill adds entries until the segment is full or has reached end, and returns its real end. long means that its last entry is packed during
-// the upload.
-func (u *logUploader) fill(w *archive.SegmentWriter, after uint64, end archive.SegmentEnd) (_ archive.SegmentEnd, long bool, err error) {
+// fill adds entries until the segment is full or has reached end, and returns its real end. A long entry always ends it.
+func (u *logUploader) fill(w *archive.SegmentWriter, after uint64, end archive.SegmentEnd) (archive.SegmentEnd, error) {
 	var failure error
 	var commands int
 	flushes, remembered := u.log.Flushes(after)
-	err = u.log.Entries(after, func(index uint64, command []byte, rest *io.LimitedReader) bool {
+	err := u.log.Entries(after, func(index uint64, command []byte, rest *io.LimitedReader) bool {
 		if index > end.Index {
 			return false
 		}
 		searched := index <= remembered // the replica has loaded a snapshot since, and does not know its flushes
-		long = lengthOf(command, rest) > 2*u.segmentBytes
+		long := lengthOf(command, rest) > 2*u.segmentBytes
 		if rest != nil && (!long || searched || !hasWholeHead(command)) {
 			command, failure = readWhole(command, rest)
 			rest = nil
@@ -294,10 +285,10 @@ func (u *logUploader) fill(w *archive.SegmentWriter, after uint64, end archive.S
 		return failure == nil && index < end.Index
 	})
 	if err := cmp.Or(err, failure); err != nil {
-		return end, long, err
+		return end, err
 	}
 	end.Fingerprint, err = u.log.Fingerprint(end.Index)
-	return end, long, err
+	return end, err
 }
 
 // lengthOf returns the bytes of a command. rest may be nil.

@@ -87,7 +87,7 @@ func TestASegmentHasEachEntryWhole(t *testing.T) {
 				t.Fatal(err)
 			}
 			u := logUploader{&replica{destination: &destination{segmentBytes: testSegmentBytes}, log: &c.log}}
-			end, _, err := u.fill(&w, 0, archive.SegmentEnd{Index: 3})
+			end, err := u.fill(&w, 0, archive.SegmentEnd{Index: 3})
 			streamed := c.log.rest != nil && c.log.rest.N > 0
 			if err != nil || end.Index != c.end || streamed != c.streamed {
 				t.Fatalf("it ends at %d, streamed %t, with %v; want %d, streamed %t", end.Index, streamed, err, c.end, c.streamed)

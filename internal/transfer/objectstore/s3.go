@@ -17,9 +17,10 @@ const attempts = 3
 // s3Store is a store under a prefix of a bucket.
 type s3Store struct {
 	s3Location
-	client    *minio.Core
-	transport *transport
-	retry     Retry
+	client     *minio.Core
+	transport  *transport
+	retry      Retry
+	partMemory chan []byte // is empty while an upload has a part in it
 }
 
 func openBucket(u *url.URL, o Options) (Store, error) {
@@ -47,7 +48,9 @@ func openBucket(u *url.URL, o Options) (Store, error) {
 		return nil, fmt.Errorf("opening %s: %w", location, err)
 	}
 	client.SetS3EnableDualstack(!location.ipv4Only)
-	return &s3Store{s3Location: location, client: client, transport: transport, retry: o.Retry}, nil
+	s := &s3Store{s3Location: location, client: client, transport: transport, retry: o.Retry, partMemory: make(chan []byte, 1)}
+	s.partMemory <- nil
+	return s, nil
 }
 
 func (s *s3Store) Close() error {

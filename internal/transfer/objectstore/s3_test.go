@@ -13,10 +13,13 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -63,6 +66,59 @@ func TestSmallUploadsAndBatchesOfDeletesAreOneRequest(t *testing.T) {
 	if got := server.Requests(); got != 2 {
 		t.Errorf("%d requests, want 2", got)
 	}
+}
+
+// TestUploadsShareTheMemoryOfOnePart, also with parts of different sizes, and after one has failed.
+func TestUploadsShareTheMemoryOfOnePart(t *testing.T) {
+	t.Parallel()
+	s := mustOpen(t, fakes3.New(t).URL("a"), withKeys("AWS_REGION=r"))
+	broken := io.MultiReader(bytes.NewReader(noise(minPartBytes+1)), iotest.ErrReader(errors.New("the source is broken")))
+	wantFailure(t, s.Upload(t.Context(), "broken", broken, 1), "the source is broken")
+
+	var reading atomic.Int32
+	var uploads sync.WaitGroup
+	for i, most := range []int64{1, 1, plannedParts * (minPartBytes + 1<<20)} {
+		uploads.Go(func() {
+			name, content := fmt.Sprint(i), noise(2*minPartBytes + 100)[i:]
+			source := &exclusiveReader{t, bytes.NewReader(content), &reading}
+			if err := s.Upload(t.Context(), name, source, most); err != nil {
+				t.Error(err)
+				return
+			}
+			object, err := s.Get(t.Context(), name)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer object.Close()
+			stored, err := io.ReadAll(object)
+			if !bytes.Equal(stored, content) {
+				t.Errorf("object %s differs: it has %d of %d bytes, with %v", name, len(stored), len(content), err)
+			}
+		})
+	}
+	uploads.Wait()
+	kept := cap(<-s.(*s3Store).partMemory)
+	if kept > minPartBytes {
+		t.Errorf("the store keeps %d bytes", kept)
+	}
+}
+
+// exclusiveReader fails a test if another one is read at the same time.
+type exclusiveReader struct {
+	t       *testing.T
+	source  io.Reader
+	reading *atomic.Int32
+}
+
+func (r *exclusiveReader) Read(b []byte) (int, error) {
+	readers := r.reading.Add(1)
+	defer r.reading.Add(-1)
+	if readers > 1 {
+		r.t.Error("two parts are in memory")
+	}
+	runtime.Gosched()
+	return r.source.Read(b[:min(len(b), 64<<10)])
 }
 
 func TestOldUploadsAreAbortedOnlyUnderThePrefix(t *testing.T) {

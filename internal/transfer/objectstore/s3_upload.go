@@ -1,7 +1,7 @@
 package objectstore
 
-// Small content is one request. Larger content is a multipart upload, with one part in memory at a time. S3 allows 10,000 parts of
-// 5 MiB to 5 GiB, and a smaller last one: https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html
+// Small content is one request. Larger content is a multipart upload, with one part in memory at a time, for all uploads of a store.
+// S3 allows 10,000 parts of 5 MiB to 5 GiB, and a smaller last one: https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html
 //
 // All parts but the last have the same size, as Cloudflare's R2 demands. Each request has Content-MD5, so the store refuses a damaged
 // body. All stores know that header, and a bucket with Object Lock takes no upload without a checksum.
@@ -84,11 +84,12 @@ func (s *s3Store) put(ctx context.Context, name string, content []byte, options 
 	return err
 }
 
-func (s *s3Store) Upload(ctx context.Context, name string, content io.Reader, most int64) error {
+func (s *s3Store) Upload(ctx context.Context, name string, content io.Reader, most int64) (err error) {
 	if err := checkNames(name); err != nil {
 		return err
 	}
-	parts := &partReader{content: content, size: partBytes(most)}
+	parts := &partReader{content: content, size: partBytes(most), memory: s.partMemory}
+	defer func() { parts.close(err) }()
 	if err := parts.next(ctx); err != nil {
 		return err
 	}
@@ -96,7 +97,7 @@ func (s *s3Store) Upload(ctx context.Context, name string, content io.Reader, mo
 		return s.Put(ctx, name, parts.part)
 	}
 	var id string
-	err := s.do(ctx, "writing", name, func() (err error) {
+	err = s.do(ctx, "writing", name, func() (err error) {
 		id, err = s.client.NewMultipartUpload(ctx, s.bucket, s.prefix+name, minio.PutObjectOptions{})
 		return err
 	})
@@ -143,8 +144,10 @@ func (s *s3Store) sendParts(ctx context.Context, name, id string, parts *partRea
 // partReader cuts content into parts.
 type partReader struct {
 	content io.Reader
-	size    int // of a full part
+	size    int         // of a full part
+	memory  chan []byte // see s3Store.partMemory
 
+	holds  bool   // the memory
 	part   []byte // valid until next; empty after the last part
 	number int    // of part, from 1
 	ended  bool   // content has no more bytes
@@ -152,8 +155,14 @@ type partReader struct {
 
 // next reads a part. [io.ReadFull] is of no use here: it reports a short part and truncated content with the same error.
 func (r *partReader) next(ctx context.Context) error {
+	r.release() // another upload may send a part in between
+	select {
+	case r.part = <-r.memory:
+		r.holds = true
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	r.number++
-	r.part = reuse.Empty(r.part)
 	for !r.ended && len(r.part) < r.size {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -164,7 +173,7 @@ func (r *partReader) next(ctx context.Context) error {
 		case len(r.part):
 			r.part = append(make([]byte, 0, r.size), r.part...)
 		}
-		n, err := r.content.Read(r.part[len(r.part):cap(r.part)])
+		n, err := r.content.Read(r.part[len(r.part):min(cap(r.part), r.size)])
 		r.part = r.part[:len(r.part)+n]
 		r.ended = err == io.EOF
 		if err != nil && !r.ended {
@@ -172,6 +181,22 @@ func (r *partReader) next(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (r *partReader) release() {
+	if r.holds {
+		r.memory <- reuse.Empty(r.part)
+	}
+	r.holds = false
+	r.part = nil
+}
+
+// close ends an upload. The store keeps no large memory, and none that a failed request may still read.
+func (r *partReader) close(failure error) {
+	if failure != nil || cap(r.part) > minPartBytes {
+		r.part = nil
+	}
+	r.release()
 }
 
 func (s *s3Store) DeleteUnfinished(ctx context.Context) error {
