@@ -36,6 +36,7 @@ const (
 	release130   = "e0f8e567"
 	release131   = "a3bbd3d4"
 	release140   = "3d586fab"
+	release150   = "8570d0d0"
 	beforeLevels = "15f3881a"
 )
 
@@ -45,7 +46,7 @@ const (
 func TestRollingUpgradeAndBack(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	for _, commit := range []string{*beforeFlag, release100, release110, release120, release121, release130, release131, release140} {
+	for _, commit := range []string{*beforeFlag, release100, release110, release120, release121, release130, release131, release140, release150} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			rollAndBack(t, cluster.ProgramAt(t, commit))
@@ -210,7 +211,7 @@ func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 func TestDevServesWhatTheReleaseWrote(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	for _, commit := range []string{release100, release110, release120, release121, release130, release131, release140} {
+	for _, commit := range []string{release100, release110, release120, release121, release130, release131, release140, release150} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			continueDevOf(t, cluster.ProgramAt(t, commit))
