@@ -18,7 +18,7 @@ func (c *Cluster) Leader(group uint64) string {
 		if s.Node == nil {
 			continue
 		}
-		for _, st := range c.StatusOf(m.ID).Replicas {
+		for _, st := range s.Node.Status().Replicas { // a node that has just joined refuses requests until it has the map
 			if st.Group == group && st.Role == "leader" {
 				return m.ID
 			}
