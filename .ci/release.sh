@@ -2,7 +2,7 @@
 # For the checks that compare with releases. They source this file in the repository's root.
 
 # 1.0.0, 1.1.0, 1.2.0, 1.2.1, 1.3.0, 1.3.1, 1.4.0 and 1.5.0. The newest is last.
-releases=(b84eec65 23447685 8d108540 ffa108f8 e0f8e567 a3bbd3d4 3d586fab 8570d0d0)
+releases=(b84eec65 23447685 8d108540 ffa108f8 e0f8e567 a3bbd3d4 3d586fab 8ddec087)
 # Tools and results are kept outside of the tree, where Go and gofmt do not find their files.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringraft
 mkdir -p "$cache"

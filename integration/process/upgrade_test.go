@@ -36,7 +36,7 @@ const (
 	release130   = "e0f8e567"
 	release131   = "a3bbd3d4"
 	release140   = "3d586fab"
-	release150   = "8570d0d0"
+	release150   = "8ddec087"
 	beforeLevels = "15f3881a"
 )
 
