@@ -1,6 +1,10 @@
 package op
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/ringraft/ringraft/internal/prefixlock"
+)
 
 // A group that was reset has forgotten its decisions, and must not take them for aborts: other groups would keep the values that a committed
 // transaction has replaced. So it answers Undecided for an attempt that may be older than the reset, and never decides it. The other groups
@@ -37,8 +41,15 @@ func (o Decide) answerForgotten() Result {
 func (o Finish) removeWritten(s State, p Part) {
 	var written [][]byte
 	for _, e := range p.Effects {
-		if KindOf(e.Key) == ValueKind {
+		kind := KindOf(e.Key)
+		switch {
+		case kind == ValueKind:
 			written = append(written, e.Key)
+		case !o.AllRemovals:
+		case kind == LeaseKind: // otherwise a load could store the value that the transaction has invalidated
+			written = append(written, e.Key)
+		case kind == PieceKind && prefixlock.IsLock(e.Key):
+			s.Remove(e.Key) // with the listed keys. After Finish, the lists could expire first
 		}
 	}
 	s.Finish(o.Attempt, false, false)

@@ -115,3 +115,27 @@ func TestAPrefixLockReportsEarlierTransactions(t *testing.T) {
 		t.Errorf("found before Finish: %v, and after it: %v", results[1].Found, results[3].Found)
 	}
 }
+
+func TestALostDecisionRemovesTheListedKeys(t *testing.T) {
+	t.Parallel()
+	const late = 1_000_000 // the lock and its list are past their deadlines
+	for name, tc := range map[string]struct {
+		at          int64
+		allRemovals bool
+	}{
+		"at once":            {1002, true},
+		"late":               {late, true},
+		"as before level 61": {1002, false},
+	} {
+		f, commit := lockedShop(t)
+		prepare := prepareOf(commit)
+		do(t, f, 1001, prepare)
+		do(t, f, tc.at, op.Finish{Attempt: prepare.Attempt, Unknown: true, AllRemovals: tc.allRemovals})
+		if get(f, "shop:1", 0).Found == tc.allRemovals || !get(f, "shop:2", 0).Found || get(f, "shop:3", 0).Found {
+			t.Errorf("%s: the state is\n%s", name, dump(f))
+		}
+		if err := do(t, f, tc.at, set("shop:4", "v"))[0].Err; (err == nil) != tc.allRemovals || f.Mark().Digest != recount(t, f) {
+			t.Errorf("%s: a later write gets %v, in the state\n%s", name, err, dump(f))
+		}
+	}
+}

@@ -65,3 +65,22 @@ func TestNoSessionIDComesTwiceAfterResetsAndSplits(t *testing.T) {
 		}
 	}
 }
+
+// The executor deletes the lease of an absent key, and the Go client the key.
+func TestALostDecisionEndsTheLoadsOfDeletedKeys(t *testing.T) {
+	t.Parallel()
+	key := []byte("page")
+	for name, deleted := range map[string][]byte{"key": key, "lease": op.XXHash.LeaseKey(key)} {
+		f := newFSM()
+		claim := op.ClaimLoads{Loads: []op.Load{{Key: key}}, Owner: 1, TTL: op.MaxLoadLease}
+		prepare := prepareOf(op.Txn{Then: []op.Op{op.Delete{Key: deleted}}})
+		do(t, f, 1000, claim, prepare)
+		if !f.state.HasLease(key) {
+			t.Fatal("the load has no lease")
+		}
+		do(t, f, 1001, op.Finish{Attempt: prepare.Attempt, Unknown: true, AllRemovals: true})
+		if f.state.HasLease(key) {
+			t.Errorf("after a delete of the %s, the load can still store its value", name)
+		}
+	}
+}

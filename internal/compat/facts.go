@@ -6,7 +6,7 @@ import (
 )
 
 // Newest is the newest feature level that this version serves.
-const Newest = 60
+const Newest = 61
 
 // Facts says what all nodes of a cluster understand. The tag of a fact is the first level at which it holds.
 type Facts struct {
@@ -83,6 +83,7 @@ type Facts struct {
 	Resets            bool `since:"60"` // the setting on-data-loss, and the map has the voters of aborted moves
 	LoadLeases        bool `since:"60"` // the operations on load leases, and feeds without values
 	Bonus             bool `since:"60"` // records get the memory that the allocator's rounding leaves
+	LostRemovals      bool `since:"61"` // a part whose decision is lost also removes the keys in its lists, and ends load leases
 }
 
 // At returns the facts of a level. All callers share the result, and must not change it.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/prefixlock"
 	"github.com/ringraft/ringraft/internal/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/testkit/suite"
 	"github.com/ringraft/ringraft/internal/testkit/workload"
@@ -257,6 +258,35 @@ func TestSimAResetOfTheHomeGroupBringsNoOldValueBack(t *testing.T) {
 		if _, err := c.From("n1").Txn(t.Context(), both); err != nil {
 			t.Errorf("a later transaction: %v", err)
 		}
+	})
+}
+
+func TestSimAResetOfTheHomeGroupBringsNoInvalidatedKeyBack(t *testing.T) {
+	runCache(t, 3, 0, 2, func(t *testing.T, c *simcluster.Cluster) {
+		m := c.ClusterMap()
+		home, page := workload.KeyOf(m, 1), workload.KeyOf(m, 2)
+		lock := op.LockPrefixes{Slots: []uint16{m.SlotOf(page)}, ID: 1, Prefixes: [][]byte{page}}
+		list := op.Attach{Key: prefixlock.ListKey(lock.Key(), 0), Value: prefixlock.Append(nil, page)}
+		present := op.Cond{Kind: op.CondPresent}
+		var ids simcluster.TxnIDs
+		attempt := op.Attempt{ID: ids.Next(), Number: 1, Home: m.SlotOf(home), Deadline: time.Now().UnixMilli() + op.TxnPatience}
+		prepare := op.Prepare{
+			Attempt:  attempt,
+			Compares: []op.Compare{{Key: lock.Key(), Cond: present}, {Key: list.Key, Cond: present}},
+			Ops:      []op.Op{op.Delete{Key: lock.Key()}},
+		}
+		decide := op.Decide{Attempt: attempt, Commit: true, Participants: []uint16{m.SlotOf(page)}}
+		for _, o := range []op.Op{op.Set{Key: page, Value: []byte("old")}, lock, list, prepare, decide} {
+			if res := c.Nodes["n3"].Caller.DoPart(t.Context(), o, nil); res.Err != nil || res.Unmet {
+				t.Fatalf("%s: %+v", o.Code(), res)
+			}
+		}
+		for _, id := range []string{"n1", "n2"} {
+			c.Halt(id)
+			c.Outdate(id, 1)
+		}
+		restart(c, "n1", "n2")
+		wantEmpty(c, page)
 	})
 }
 

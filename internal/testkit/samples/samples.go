@@ -68,7 +68,7 @@ func Operations() []op.Op {
 		op.Txn{Then: []op.Op{op.Get{Key: key}}, ID: TxnID(3)}, op.GetTxn{ID: TxnID(4), Home: 4095},
 		op.Prepare{Attempt: Attempt(1), Compares: []op.Compare{{Key: key, Cond: op.Cond{Kind: op.CondPresent}}}, Ops: []op.Op{op.Delete{Key: key}}},
 		op.Decide{Attempt: Attempt(2), Commit: true, Ops: []op.Op{op.Get{Key: key}}, Participants: []uint16{0, 4095}, Payload: 1 << 20},
-		op.Decide{Attempt: Attempt(3)}, op.Finish{Attempt: Attempt(4), OnSlot: 300, Commit: true}, op.Finish{Attempt: Attempt(4), OnSlot: 300, Forget: true}, op.Finish{Attempt: Attempt(4), OnSlot: 300, Unknown: true}, op.EndTxns{Txns: []op.EndedTxn{{ID: TxnID(6), Home: 4095, Outcome: op.Aborted}}},
+		op.Decide{Attempt: Attempt(3)}, op.Finish{Attempt: Attempt(4), OnSlot: 300, Commit: true}, op.Finish{Attempt: Attempt(4), OnSlot: 300, Forget: true}, op.Finish{Attempt: Attempt(4), OnSlot: 300, Unknown: true}, op.Finish{Attempt: Attempt(4), OnSlot: 300, Unknown: true, AllRemovals: true}, op.EndTxns{Txns: []op.EndedTxn{{ID: TxnID(6), Home: 4095, Outcome: op.Aborted}}},
 		op.Forget{Attempt: Attempt(5)},
 		op.Element{Key: key, Name: []byte("hset"), Args: [][]byte{[]byte("f"), []byte("v")}, Seed: 1 << 60}, op.Elements{Key: key, Name: []byte("hget"), Args: [][]byte{[]byte("f")}},
 		op.Pop{Element: op.Element{Key: key, Name: []byte("lpop"), Args: [][]byte{[]byte("2")}}, Delivery: bytes.Repeat([]byte{3}, op.DeliverySize)},
