@@ -210,6 +210,19 @@ func TestSimASecondPowerCutOfOneNodeDelaysNoRepair(t *testing.T) {
 	})
 }
 
+func TestSimARepairCopiesOneGroupAfterTheOther(t *testing.T) {
+	const groups = 6
+	runCache(t, 3, 0, groups, func(t *testing.T, c *simcluster.Cluster) {
+		c.CutPower("n3")
+		c.Restart("n3")
+		begun := time.Now()
+		c.AwaitWhole()
+		if took := time.Since(begun); took > 10*time.Second+groups*3*time.Second {
+			t.Errorf("the repair of %d empty groups has taken %v", groups, took)
+		}
+	})
+}
+
 // TestSimAGroupThatIsResetLateTakesNewReplicas: after many cluster maps, its first term is far ahead of an empty replica's.
 func TestSimAGroupThatIsResetLateTakesNewReplicas(t *testing.T) {
 	runCache(t, 3, 0, 1, func(t *testing.T, c *simcluster.Cluster) {
