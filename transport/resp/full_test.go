@@ -161,6 +161,24 @@ func TestFullGroupDeletesManyKeysInAScript(t *testing.T) {
 	c.want("DBSIZE", ":0")
 }
 
+func TestFullGroupsDeleteAThousandKeysAtOnce(t *testing.T) {
+	t.Parallel()
+	for _, events := range []string{"", "AE"} {
+		node := newTestNode(t)
+		c := connect(t, node)
+		c.want("CONFIG SET maxmemory-policy noeviction notify-keyspace-events "+events, "+OK")
+		c.want("EVAL for\ti=1,2000\tdo\tredis.call('set','k'..i,('x'):rep(10000))end 0", "nil")
+		changeAndWait(t, node, op.SetConfig{Name: "max-bytes", Value: "1MiB"})
+		c.wantPrefix("SET k0 1", "-OOM")
+		var names strings.Builder
+		for i := range op.MaxKeys {
+			fmt.Fprint(&names, " k", i+1)
+		}
+		c.want("DEL"+names.String(), ":1000")
+		c.want("DBSIZE", ":1000")
+	}
+}
+
 func TestRefusedWriteEvictsNothing(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{"volatile-allstrings-lru", "allkeys-lru"} {

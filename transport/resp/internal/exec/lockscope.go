@@ -89,7 +89,7 @@ func (t *Tx) needsLock() bool {
 	case t.keys > lockAtKeys:
 	case t.scanning:
 		threshold = lockAtScannedKeys
-	case len(t.source.missed) > 0:
+	case len(t.source.missed) > 0 && t.source.prefetched == nil:
 		threshold = lockAtRemoteKeys
 	}
 	full := t.keys > op.MaxTxnKeys

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -11,10 +12,42 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// DEL and UNLINK, and the operations on many keys that other handlers share. Each group is asked by itself.
+// DEL and UNLINK, and the operations on many keys that other handlers share.
 
-// Del is DEL and UNLINK.
+// Del is DEL and UNLINK. Up to op.MaxKeys keys are deleted at one instant: by one operation if they fit into that, and otherwise by a
+// transaction.
 func Del(c *Client, q command.Request, r *wire.Reply) error {
+	cluster := c.server.cfg.Cluster
+	deletesWhenFull := compat.At(cluster.Map().FeatureLevel).Routine // a transaction does
+	if len(q.Args) > op.MaxKeys || !deletesWhenFull {
+		return c.deleteInSteps(q, r)
+	}
+	removal := op.MDelete{Keys: q.Args}
+	if cluster.InOneGroup(removal) && bytesOf(q.Args) <= op.MaxPayload {
+		ctx, cancel := c.limited()
+		defer cancel()
+		res := c.do(ctx, removal)
+		if res.Err == nil {
+			r.Integer(res.Number)
+			return nil
+		}
+		wasSplit := res.Err.Is(op.ErrRefused) && !cluster.InOneGroup(removal)
+		if !wasSplit {
+			return wire.ErrorOf(res.Err)
+		}
+	}
+	return c.pipeline.Transact(r, func(t *command.Tx) error { return t.Execute(q, r) })
+}
+
+func bytesOf(keys [][]byte) (n int) {
+	for _, key := range keys {
+		n += len(key)
+	}
+	return n
+}
+
+// deleteInSteps asks each group by itself. So it needs little memory, however many keys there are.
+func (c *Client) deleteInSteps(q command.Request, r *wire.Reply) error {
 	var deleted int64
 	for keys := range slices.Chunk(q.Args, op.MaxTxnKeys) { // each part has its own time and memory
 		ctx, cancel := c.session.Time.For(len(q.Args) > pipeline.LongElements)

@@ -156,7 +156,12 @@ func (p *Pipeline) transact(long bool, r *wire.Reply, body func(*command.Tx) err
 		return false
 	}
 	keys := u.appendKeys(nil)
-	_, commitErr = p.submit(&exec.Job{Units: 1, Run: run, Keys: keys, Long: long, ReadOnly: u.Has(command.ReadOnly)}, r)
+	job := &exec.Job{Units: 1, Run: run, Keys: keys, Long: long, ReadOnly: u.Has(command.ReadOnly)}
+	if u.readSet() == readsItsRecords {
+		job.Reads = keys
+		job.ReadsNothingElse = true
+	}
+	_, commitErr = p.submit(job, r)
 	if commitErr == nil {
 		u.reads = last.reads
 	}
