@@ -16,7 +16,7 @@ type LockPrefixes struct {
 	ID       uint64   // random
 	Prefixes [][]byte // are added to those that it has
 	Extend   bool     // the lock must exist
-	Release  bool     // it ends, and deletes nothing
+	Release  bool     // it ends, and deletes nothing. With Prefixes, the leader refuses that as it would refuse their lock
 }
 
 func (LockPrefixes) Code() Code          { return CodeLockPrefixes }

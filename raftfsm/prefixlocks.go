@@ -41,6 +41,31 @@ func (l *prefixLock) covers(key []byte) bool {
 	return len(key) > 0 && l.prefixes.Cover(key) && op.KindOf(key) == op.ValueKind
 }
 
+// PrefixLocks returns the locks at the last complete entry, without waiting for the next one. Some may have expired. The caller must not
+// change them.
+func (f *FSM) PrefixLocks() []prefixlock.Lock {
+	if locks := f.prefixLocks.Load(); locks != nil {
+		return *locks
+	}
+	return nil
+}
+
+// publishPrefixLocks updates what PrefixLocks returns. The caller holds mu.
+func (f *FSM) publishPrefixLocks() {
+	current := f.state.records.attached.prefixLocks
+	unchanged := slices.EqualFunc(current, f.PrefixLocks(), func(now prefixLock, before prefixlock.Lock) bool {
+		return bytes.Equal(now.key, before.Key) && len(now.prefixes) == len(before.Prefixes) // they only grow
+	})
+	if unchanged {
+		return
+	}
+	locks := make([]prefixlock.Lock, len(current))
+	for i, l := range current {
+		locks[i] = prefixlock.Lock{Key: l.key, Prefixes: l.prefixes}
+	}
+	f.prefixLocks.Store(&locks)
+}
+
 // isHeld is true beyond the lock's deadline if its commit is prepared.
 func (s *state) isHeld(l *prefixLock) bool {
 	_, alive := s.Peek(l.key)

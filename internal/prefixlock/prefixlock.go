@@ -73,6 +73,12 @@ func All(list []byte) iter.Seq[[]byte] {
 	}
 }
 
+// Lock is the decoded record of a lock.
+type Lock struct {
+	Key      []byte
+	Prefixes Prefixes
+}
+
 // Prefixes are those of a lock. Each covers only keys of its own database, so the empty one covers database 0.
 type Prefixes [][]byte
 

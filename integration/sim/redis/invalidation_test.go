@@ -3,6 +3,7 @@ package redis
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -151,5 +152,44 @@ func TestSimAScriptOfASilentNodeWaitsOnlyBriefly(t *testing.T) {
 		c.At(leader, lock, op.Local)
 		<-reply
 		c.connect(leader).want("nil", "GET {t}")
+	})
+}
+
+func TestSimWritersGetTheirTurnBetweenInvalidations(t *testing.T) {
+	t.Parallel()
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		c := newFarCluster(t, 3)
+		c.Fabric.SetDelay(farRoundTrip / 20)
+		c.open()
+		m := c.ClusterMap()
+		var pages []string // one in each group
+		for i := 0; len(pages) < len(m.Groups); i++ {
+			if page := fmt.Sprint("page:new", i); m.GroupOf(m.SlotOf([]byte(page))) == m.Groups[len(pages)].ID {
+				pages = append(pages, page)
+			}
+		}
+		var cleanups atomic.Int64
+		for _, node := range c.Without(c.master) {
+			conn := c.fronts.dial(node)
+			conn.MustReply(t, "READMODE", "linearizable")
+			defer repeatUntilStopped(func() {
+				c.pipeline(conn, `EVAL "`+strings.Join(strings.Fields(slowCleanup), " ")+`" 0 500 PING`)
+				cleanups.Add(1)
+			})()
+		}
+		writer := c.fronts.dial(c.master)
+		for _, write := range []string{"SET " + pages[0] + " v", "MSETNX " + pages[0] + "{x} v", "MSET " + pages[1] + " v " + pages[2] + " v"} {
+			for range 3 {
+				time.Sleep(1700 * time.Millisecond)
+				before := cleanups.Load()
+				c.pipeline(writer, write)
+				if waited := cleanups.Load() - before; waited > 2 {
+					t.Errorf("%s has waited for %d invalidations", write, waited)
+				}
+			}
+		}
+		if cleanups.Load() < 9 {
+			t.Errorf("only %d invalidations have had their turn", cleanups.Load())
+		}
 	})
 }

@@ -3,7 +3,6 @@ package writes
 import (
 	"bytes"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/ringraft/ringraft/op"
@@ -70,10 +69,10 @@ func (w *Writer) proposeInOrder(req op.Request, reply op.Replier) {
 	passes := w.Group.Reservations.Empty()
 	switch o := req.Op.(type) {
 	case op.Txn:
-		if len(o.Else) > 0 || slices.ContainsFunc(o.Then, func(part op.Op) bool { return !op.Has(part, op.ReadOnly) }) {
-			id = op.ReservationOf(o.Compares)
-		} else {
+		if isReadOnlyTxn(req.Op) {
 			passes = true
+		} else {
+			id = op.ReservationOf(o.Compares)
 		}
 	case op.Prepare:
 		defer w.Group.Flusher.Arrived()

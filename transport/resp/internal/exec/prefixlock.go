@@ -101,21 +101,38 @@ func (l *prefixLock) endRun() *op.Error {
 // take locks the job's whole scope. The lowest group comes first, so that two runs do not keep each other out.
 func (l *prefixLock) take() *op.Error {
 	ids := slices.Sorted(maps.Keys(l.job.scope.groups))
+	isNew := len(l.groups) == 0
 	for _, id := range ids {
 		if l.groups[id] == nil {
 			l.groups[id] = l.newGroup(id)
 		}
 	}
+	if isNew && len(ids) > 1 {
+		if err := inEachGroup(ids, l.askTurn); err != nil {
+			return err
+		}
+	}
 	if err := l.takeIn(ids[0]); err != nil {
 		return err
 	}
+	return inEachGroup(ids[1:], l.takeIn)
+}
+
+// inEachGroup calls ask for all groups at the same time, and returns the first error.
+func inEachGroup(ids []uint64, ask func(id uint64) *op.Error) *op.Error {
 	failures := make([]*op.Error, len(ids))
 	var calls sync.WaitGroup
-	for i, id := range ids[1:] {
-		calls.Go(func() { failures[i] = l.takeIn(id) })
+	for i, id := range ids {
+		calls.Go(func() { failures[i] = ask(id) })
 	}
 	calls.Wait()
 	return cmp.Or(failures...)
+}
+
+// askTurn fails while it is the turn of writers in a group. A lock in their other groups would keep them out meanwhile.
+func (l *prefixLock) askTurn(id uint64) *op.Error {
+	question := op.LockPrefixes{Slots: l.groups[id].slots[:1], ID: l.id, Prefixes: l.job.scope.prefixes, Release: true}
+	return l.send(l.run, question).Err
 }
 
 // extend is take for a run that has begun. That continues without its client.
