@@ -31,7 +31,7 @@ type bulk struct {
 
 // inBulk calls change, which is for about n elements. It may use only Get, put and remove.
 func (c *Call) inBulk(n int, change func()) {
-	if !c.bulky(n) || c.Type == Hash && c.hash().ending() > 0 {
+	if !c.bulky(n) {
 		change()
 		return
 	}
@@ -45,6 +45,7 @@ func (c *Call) applyGathered(n int, change func()) *bulk {
 	change()
 	c.bulk = nil
 	c.applyUnsorted(b.changes)
+	c.counted = false // until now, the tree had the old deadlines of fields
 	return b
 }
 

@@ -157,7 +157,9 @@ func (h hash) removeField(field []byte) (existed bool) {
 
 // setEnd changes the deadline of a field. 0 removes it.
 func (h hash) setEnd(field []byte, deadline int64) {
-	h.counted = false
+	if h.bulk == nil { // a bulk leaves the tree as it is until its end
+		h.counted = false
+	}
 	if old := h.end(field); old != 0 {
 		h.remove(endingKey(old, field))
 		h.remove(h.endKey(field))
@@ -364,14 +366,19 @@ func parseEnds(args [][]byte) (do[hash], error) {
 		}
 	}
 	return func(h hash) {
-		for i := 0; i < len(args); i += 2 {
-			deadline, _ := number.ParseInteger(args[i])
-			if _, found := h.field(args[i+1]); found {
-				h.setEnd(args[i+1], h.fromWall(deadline))
-			}
-		}
+		h.inBulk(len(args)/2, func() { h.setEnds(args) })
 		h.done()
 	}, nil
+}
+
+// setEnds takes deadlines and fields in turn.
+func (h hash) setEnds(args [][]byte) {
+	for i := 0; i < len(args); i += 2 {
+		deadline, _ := number.ParseInteger(args[i])
+		if _, found := h.field(args[i+1]); found {
+			h.setEnd(args[i+1], h.fromWall(deadline))
+		}
+	}
 }
 
 func (h hash) shiftFields(by int64) {

@@ -15,6 +15,10 @@ func setVerbs() []verb[set] {
 }
 
 func addMembers(s set, args [][]byte) {
+	if s.loads(len(args)) {
+		s.load(args)
+		return
+	}
 	added := 0
 	s.addInBulk(len(args), smallSet, func() {
 		for _, member := range args {
