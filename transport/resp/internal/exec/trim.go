@@ -40,6 +40,14 @@ func (t *Tx) Trim() {
 	}
 }
 
+// TrimPages frees the pages that were read of the collection at key, if they are many. It is for a command that passes over them once.
+func (t *Tx) TrimPages(key []byte) {
+	const keptPages = 64
+	if e := t.byKey[string(key)]; e != nil && len(e.storedPages) > keptPages {
+		t.forgetPages(e)
+	}
+}
+
 // forgetPages keeps the stored versions of changed pages, because the commit has only the differences.
 func (t *Tx) forgetPages(e *entry) {
 	if !e.stored.Tree {
