@@ -60,7 +60,7 @@ func (b *Builder) Cost(k Key) int64 {
 		return b.stringCost(name, k)
 	}
 	var ops []op.Op
-	for _, command := range Commands(name, k.Part) {
+	for _, command := range Commands(name, k.Part, 0) {
 		ops = append(ops, command)
 	}
 	_ = b.build(ops) // the cluster refuses it too

@@ -11,19 +11,34 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// Commands returns the commands that add the elements of a part to the collection at key. They refer to the memory of the part.
-func Commands(key []byte, p *rdb.Part) (commands []op.Element) {
+// Commands returns the commands that add the elements of a part to the collection at key. They refer to the memory of the part. They
+// remove the fields that have expired at wallNow, which is in ms.
+func Commands(key []byte, p *rdb.Part, wallNow int64) (commands []op.Element) {
 	kind := datatype.ByName(p.Type)
-	for args := range slices.Chunk(arguments(kind.Element, p), op.MaxArguments) {
-		commands = append(commands, op.Element{Key: key, Name: []byte(kind.Add), Args: args})
-	}
-	for _, e := range p.Elements {
-		if e.Deadline != 0 {
-			args := [][]byte{digits(e.Deadline), []byte("fields"), digits(1), e.Name}
-			commands = append(commands, op.Element{Key: key, Name: []byte("hpexpireat"), Args: args})
+	add := func(name string, all [][]byte) {
+		for args := range slices.Chunk(all, op.MaxArguments) {
+			commands = append(commands, op.Element{Key: key, Name: []byte(name), Args: args})
 		}
 	}
+	deadlines, expired := fieldDeadlines(p, wallNow)
+	add(kind.Add, arguments(kind.Element, p))
+	add("hash|end", deadlines)
+	add("hdel", expired)
 	return commands
+}
+
+// fieldDeadlines returns the deadlines and names of the fields that will expire, in turn, and the names of those that have expired.
+func fieldDeadlines(p *rdb.Part, wallNow int64) (deadlines, expired [][]byte) {
+	for _, e := range p.Elements {
+		switch {
+		case e.Deadline == 0:
+		case e.Deadline <= wallNow:
+			expired = append(expired, e.Name)
+		default:
+			deadlines = append(deadlines, digits(min(e.Deadline, collection.MaxFieldEnd)), e.Name)
+		}
+	}
+	return deadlines, expired
 }
 
 func arguments(shape datatype.Shape, p *rdb.Part) [][]byte {

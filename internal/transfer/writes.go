@@ -130,7 +130,7 @@ func (e *encoder) piece(k Key, isLast bool) []write {
 func (e *encoder) collection(k Key) write {
 	name := bytes.Clone(k.Name())
 	w := write{name: name, bytes: len(name) + k.Size(), continues: k.From > 0, more: k.More}
-	commands := Commands(name, k.Part)
+	commands := Commands(name, k.Part, e.wallNow())
 	if e.images && k.From == 0 && w.bytes <= largestImage {
 		e.builder.slot.at = Instant{Hash: e.limits.Hash, Time: e.wallNow() - e.wallOffset, WallOffset: e.wallOffset}
 		replace, err := e.builder.image(name, e.operations(name, k, commands))

@@ -25,9 +25,9 @@ const (
 
 func dumpCommands() []Spec {
 	return []Spec{
-		{Name: "dump", Arity: 2, Flags: ReadOnly, Keys: OneKey, Run: runDump, Summary: "Returns the serialized value of a key."},
-		{Name: "restore", Arity: -4, Flags: Write | DenyOOM, Keys: OneKey, Run: runRestore, Summary: "Creates a key from its serialized value."},
-		{Name: "restore-asking", Arity: -4, Flags: Write | DenyOOM, Keys: OneKey, Run: runRestore, Summary: "Is RESTORE, as a node of Redis Cluster sends it."},
+		{Name: "dump", Arity: 2, Flags: ReadOnly | MayBeLong, Keys: OneKey, Run: runDump, Summary: "Returns the serialized value of a key."},
+		{Name: "restore", Arity: -4, Flags: Write | DenyOOM | MayBeLong, Keys: OneKey, Run: runRestore, Summary: "Creates a key from its serialized value."},
+		{Name: "restore-asking", Arity: -4, Flags: Write | DenyOOM | MayBeLong, Keys: OneKey, Run: runRestore, Summary: "Is RESTORE, as a node of Redis Cluster sends it."},
 	}
 }
 
@@ -183,7 +183,7 @@ func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
 	case replace:
 		t.Remove(p.Key)
 	}
-	for _, o := range transfer.Commands(p.Key, p) {
+	for _, o := range transfer.Commands(p.Key, p, t.Now()+t.WallOffset()) {
 		if res := t.run(o); res.Err != nil {
 			return wire.ErrorOf(res.Err)
 		}
