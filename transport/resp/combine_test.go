@@ -8,7 +8,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -68,8 +70,9 @@ func TestCombinationsOfSetsOfAllSizes(t *testing.T) {
 }
 
 func checkCombinations(c *testClient, keys string, a, b modelSet) {
-	inter, diff := modelSet{}, modelSet{}
+	inter, diff, union := modelSet{}, modelSet{}, maps.Clone(b)
 	for member, score := range a {
+		union[member] += score
 		if other, found := b[member]; found {
 			inter[member] = 2*score + 3*other
 		} else {
@@ -78,6 +81,7 @@ func checkCombinations(c *testClient, keys string, a, b modelSet) {
 	}
 	for line, want := range map[string]string{
 		"ZINTER 2 " + keys + " WEIGHTS 2 3 WITHSCORES": inter.String(),
+		"ZUNION 2 " + keys + " WITHSCORES":             union.String(),
 		"ZDIFF 2 " + keys + " WITHSCORES":              diff.String(),
 		"ZINTERCARD 2 " + keys + " LIMIT 3":            ":" + strconv.Itoa(min(len(inter), 3)),
 		"ZINTERCARD 2 " + keys + " LIMIT 5000":         ":" + strconv.Itoa(min(len(inter), 5000)),
@@ -114,4 +118,41 @@ func TestIntersectionIsValidatedAgainstASetThatItHasNotRead(t *testing.T) {
 	})
 	c.wantPrefix("SINTERSTORE {a}result {a}none {a}large", "-WRONGTYPE")
 	c.want("GET {a}result", "old")
+}
+
+// TestCombinationsHoldOnlyTheirResult: the inputs of each command are several times larger than all memory for clients.
+func TestCombinationsHoldOnlyTheirResult(t *testing.T) {
+	t.Parallel()
+	const days, players = 7, 6000
+	node := newTestNode(t)
+	writer := connect(t, node)
+	name := strings.Repeat("p", 100) + "%d"
+	var sorted, plain string
+	for day := range days {
+		writer.want(fmt.Sprint("ZADD z", day, numbers("1 "+name, players)), fmt.Sprint(":", players))
+		writer.want(fmt.Sprint("SADD s", day, numbers(name, players)), fmt.Sprint(":", players))
+		sorted += fmt.Sprint(" z", day)
+		plain += fmt.Sprint(" s", day)
+	}
+	_, address := startServer(t, ServerConfig{Node: node, Memory: budget.New(8 << 20), CommandTimeout: time.Minute})
+	c := dial(t, address)
+	all := fmt.Sprint(":", players)
+	for _, test := range []struct{ line, want string }{
+		{"ZUNIONSTORE week 7" + sorted, all},
+		{"ZCOUNT week 7 7", all},
+		{"ZINTERSTORE week 7" + sorted, all},
+		{"ZINTERCARD 7" + sorted, all},
+		{"ZDIFFSTORE week 7" + sorted, ":0"},
+		{"ZDIFF 7" + sorted, "[]"},
+		{"SUNIONSTORE week" + plain + plain, all},
+		{"SINTERSTORE week" + plain + plain, all},
+		{"SDIFF" + plain + plain, "[]"},
+	} {
+		c.want(test.line, test.want)
+	}
+	for _, line := range []string{"ZUNION 7" + sorted, "ZINTER 7" + sorted, "SUNION" + plain + plain, "SINTER" + plain + plain} {
+		if got := c.do(line); len(strings.Fields(got)) != players {
+			t.Errorf("%s: %.200s, want %d members", line, got, players)
+		}
+	}
 }

@@ -58,15 +58,27 @@ func TestRepeatedArgumentsTakeBoundedMemory(t *testing.T) {
 	}
 }
 
-// TestRepeatedSetsTakeBoundedMemory: sets may have any size, so the memory of clients is the bound.
+// TestRepeatedSetsTakeBoundedMemory: together, the inputs are much larger than the memory of clients.
 func TestRepeatedSetsTakeBoundedMemory(t *testing.T) {
 	t.Parallel()
 	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), Memory: budget.New(32 << 20)})
 	c := dial(t, addr)
 	c.want("SADD s "+strings.Repeat("v", 200_000), ":1")
-	if got := c.do("SINTERCARD 1100" + strings.Repeat(" s", 1100)); !strings.Contains(got, "memory") {
+	c.want("SINTERCARD 1100"+strings.Repeat(" s", 1100), ":1")
+}
+
+func TestAUnionThatExceedsTheMemoryOfClientsIsRefused(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, ServerConfig{Node: newTestNode(t), Memory: budget.New(4 << 20)})
+	c := dial(t, addr)
+	const sets = 50
+	for i := range sets {
+		c.want(fmt.Sprint("SADD s", i, " ", i, strings.Repeat("v", 100_000)), ":1")
+	}
+	if got := c.do("SUNIONSTORE all" + numbers("s%d", sets)); !strings.Contains(got, "memory") {
 		t.Errorf("%.100s, want an error that names the memory", got)
 	}
+	c.want("EXISTS all", ":0")
 }
 
 // TestAScriptDoesNotCommitOnAnOldRefusal: the key has the wrong type when it is read, but not at the commit.

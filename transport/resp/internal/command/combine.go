@@ -15,18 +15,25 @@ import (
 //
 // A union reads all its sets. An intersection reads the smallest set, and a difference the first one. They look up those members in the
 // other sets, see operand.go. So a large set adds only a logarithm to their cost.
+//
+// Sets are read in parts. A command holds its result, and one part. Only a difference may hold more: members that smaller sets remove later.
 
 // The flags of these commands.
-const movable, storing = ReadOnly | MovableKeys, Write | DenyOOM
+const (
+	combining     = ReadOnly | MayBeLong
+	movable       = combining | MovableKeys
+	storing       = Write | DenyOOM
+	combiningInto = storing | MayBeLong
+)
 
-// scored is a member of a set, with its score. Members of plain sets have the score 1.
-type scored struct {
-	member []byte
-	score  float64
-}
-
-// scoredCost is the memory of a scored in bytes, also as part of a result, without its member.
+// scoredCost is the memory of a place that GEOSEARCH has found, in bytes, without its member.
 const scoredCost = 128
+
+// What it takes to store a member, in bytes, besides the result and its pages: the arguments, and the order of the load.
+const (
+	storedMemberCost = 32
+	storedScoreCost  = 48
+)
 
 // combination is a union, intersection or difference.
 type combination struct {
@@ -71,31 +78,33 @@ func orZero(score float64) float64 {
 	return score
 }
 
-// in returns the combination in the order of scores. With sorted, the keys may also have sorted sets.
-func (x *combination) in(t *Tx, sorted bool) ([]scored, error) {
-	reader := newSetReader(t)
-	defer reader.release()
-	sets, err := x.operands(t, sorted)
+// in returns the combination in the order of scores. With sorted, the keys may also have sorted sets. The list counts as memory of reader.
+func (x *combination) in(reader *setReader, sorted bool) ([]scored, error) {
+	sets, err := x.operands(reader.t, sorted)
 	if err != nil {
 		return nil, err
-	}
-	list, err := reader.all(sets[0])
-	if err != nil {
-		return nil, err
-	}
-	for i := range list {
-		list[i].score = orZero(x.weighted(sets[0], list[i].score))
 	}
 	switch x.kind {
 	case "union":
-		list, err = x.unite(reader, list, sets[1:])
+		err = x.unite(reader, sets)
 	case "inter":
-		list, err = x.intersect(reader, list, sets[1:])
+		err = x.collect(reader, sets[0], func(part []scored) ([]scored, error) { return x.intersect(reader, part, sets[1:]) })
 	default:
-		list, err = subtract(reader, list, sets[1:])
+		err = x.differ(reader, sets[0], sets[1:])
 	}
-	slices.SortFunc(list, func(a, b scored) int { return cmp.Or(cmp.Compare(a.score, b.score), bytes.Compare(a.member, b.member)) })
-	return list, err
+	if err != nil {
+		return nil, err
+	}
+	reader.result.dropIndex()
+	slices.SortFunc(reader.result.list, compareScored)
+	return reader.result.list, nil
+}
+
+func compareScored(a, b scored) int {
+	if a.score != b.score {
+		return cmp.Compare(a.score, b.score)
+	}
+	return bytes.Compare(a.member, b.member)
 }
 
 // count answers with the size of an intersection. With a limit, it reads the smallest set only until it has found enough.
@@ -152,32 +161,72 @@ func (x *combination) weighted(set operand, score float64) float64 {
 	return float64(score * set.weight) // the conversion forbids a fused multiply-add, which rounds otherwise
 }
 
-// unite adds the members of sets to list.
-func (x *combination) unite(reader *setReader, list []scored, sets []operand) ([]scored, error) {
-	positions := positionsOf(list)
+// unite adds the members of sets to the result.
+func (x *combination) unite(reader *setReader, sets []operand) error {
+	result := &reader.result
 	for _, set := range sets {
-		members, err := reader.all(set)
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range members {
-			e.score = orZero(x.weighted(set, e.score))
-			if i, found := positions[string(e.member)]; found {
-				list[i].score = x.aggregate(list[i].score, e.score)
-				continue
+		for part, err := range reader.parts(set, allMembers) {
+			if err != nil {
+				return err
 			}
-			positions[string(e.member)] = len(list)
-			list = append(list, e)
+			for _, e := range part {
+				e.score = orZero(x.weighted(set, e.score))
+				i, found := result.find(e.member)
+				if found {
+					result.list[i].score = x.aggregate(result.list[i].score, e.score)
+				} else {
+					result.add(e)
+				}
+			}
 		}
 	}
-	return list, nil
+	return nil
+}
+
+// collect adds the members of a set that pass a filter to the empty result.
+func (x *combination) collect(reader *setReader, set operand, filter func(part []scored) ([]scored, error)) error {
+	for part, err := range reader.parts(set, allMembers) {
+		if err != nil {
+			return err
+		}
+		for i := range part {
+			part[i].score = orZero(x.weighted(set, part[i].score))
+		}
+		part, err = filter(part)
+		if err != nil {
+			return err
+		}
+		for _, e := range part {
+			reader.result.add(e)
+		}
+	}
+	return nil
+}
+
+// differ makes the result the members of first that are in none of the others. It looks up each part of first in the large sets. For many
+// small sets that would cost too much, so it reads those afterwards.
+func (x *combination) differ(reader *setReader, first operand, others []operand) error {
+	var large, small []operand
+	for _, set := range others {
+		if wholeRatio*set.size >= first.size {
+			large = append(large, set)
+		} else {
+			small = append(small, set)
+		}
+	}
+	err := x.collect(reader, first, func(part []scored) ([]scored, error) { return subtract(reader, &scoredSet{list: part}, large) })
+	if err != nil {
+		return err
+	}
+	reader.result.list, err = subtract(reader, &reader.result, small)
+	return err
 }
 
 // intersect returns the members of list that are in all sets.
 func (x *combination) intersect(reader *setReader, list []scored, sets []operand) ([]scored, error) {
 	for _, set := range sets {
 		var common []scored
-		err := reader.match(set, list, func(i int, score float64) {
+		err := reader.match(set, &scoredSet{list: list}, func(i int, score float64) {
 			common = append(common, scored{list[i].member, x.aggregate(list[i].score, x.weighted(set, score))})
 		})
 		if err != nil {
@@ -188,25 +237,22 @@ func (x *combination) intersect(reader *setReader, list []scored, sets []operand
 	return list, nil
 }
 
-// subtract returns the members of list that are in none of the sets.
-func subtract(reader *setReader, list []scored, sets []operand) ([]scored, error) {
-	unwanted := map[string]bool{}
+// subtract returns the members that are in none of the sets. It overwrites the list of members.
+func subtract(reader *setReader, members *scoredSet, sets []operand) ([]scored, error) {
+	unwanted := make([]bool, len(members.list))
 	for _, set := range sets {
-		if set.size >= len(list) {
-			if err := reader.match(set, list, func(i int, _ float64) { unwanted[string(list[i].member)] = true }); err != nil {
-				return nil, err
-			}
-			continue
-		}
-		members, err := reader.all(set) // match would go through the whole list for each small set
-		if err != nil {
+		if err := reader.match(set, members, func(i int, _ float64) { unwanted[i] = true }); err != nil {
 			return nil, err
 		}
-		for _, e := range members {
-			unwanted[string(e.member)] = true
+	}
+	members.dropIndex()
+	rest := members.list[:0]
+	for i, e := range members.list {
+		if !unwanted[i] {
+			rest = append(rest, e)
 		}
 	}
-	return slices.DeleteFunc(list, func(e scored) bool { return unwanted[string(e.member)] }), nil
+	return rest, nil
 }
 
 // scoredOf converts members with their scores, in turn.

@@ -68,6 +68,7 @@ func (t *Tx) readPart(count *int, key []byte, name string, args ...[]byte) (coll
 		return collection.Answer{}, wire.ErrLate
 	}
 	res := t.run(op.Elements{Key: key, Name: []byte(name), Args: args})
+	t.TrimPages(key)
 	a, err := res.ElementsHere()
 	if err != nil {
 		return a, wire.ErrorOf(err)
@@ -233,7 +234,9 @@ func (x *combination) replyLongCombination(t *Tx, r *wire.Reply) (handled bool, 
 	case "inter":
 		err = t.gatherSet(members, sets[0], func(reader *setReader, part []scored) ([]scored, error) { return x.intersect(reader, part, sets[1:]) })
 	default:
-		err = t.gatherSet(members, sets[0], func(reader *setReader, part []scored) ([]scored, error) { return subtract(reader, part, sets[1:]) })
+		err = t.gatherSet(members, sets[0], func(reader *setReader, part []scored) ([]scored, error) {
+			return subtract(reader, &scoredSet{list: part}, sets[1:])
+		})
 	}
 	r.Set(members.Len())
 	r.Elements(members)
@@ -244,19 +247,17 @@ func (x *combination) replyLongCombination(t *Tx, r *wire.Reply) (handled bool, 
 func (x *combination) gatherUnion(t *Tx, members *wire.Gathered, short, long []operand) error {
 	reader := newSetReader(t)
 	defer reader.release()
-	united, err := x.unite(reader, nil, short)
-	if err != nil {
+	if err := x.unite(reader, short); err != nil {
 		return err
 	}
-	gatherScored(members, united)
-	positions := positionsOf(united)
+	gatherScored(members, reader.result.list)
 	isUnited := func(e scored) bool {
-		_, found := positions[string(e.member)]
+		_, found := reader.result.find(e.member)
 		return found
 	}
 	for i, set := range long {
 		err := t.gatherSet(members, set, func(reader *setReader, part []scored) ([]scored, error) {
-			return subtract(reader, slices.DeleteFunc(part, isUnited), long[:i])
+			return subtract(reader, &scoredSet{list: slices.DeleteFunc(part, isUnited)}, long[:i])
 		})
 		if err != nil {
 			return err

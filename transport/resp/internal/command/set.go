@@ -17,12 +17,12 @@ func setCommands() []Spec {
 		{Name: "srandmember", check: checkRandom},
 		{Name: "sscan", Arity: -3, Op: opScan},
 		{Name: "smove", Arity: 4, Flags: Write | Fast, Keys: twoKeys, Run: runMoveMember, Summary: "Moves a member from one set to another."},
-		{Name: "sunion", Arity: -2, Flags: ReadOnly, Keys: AllKeys, Run: runSets, Summary: "Returns the union of sets."},
-		{Name: "sinter", Arity: -2, Flags: ReadOnly, Keys: AllKeys, Run: runSets, Summary: "Returns the intersection of sets."},
-		{Name: "sdiff", Arity: -2, Flags: ReadOnly, Keys: AllKeys, Run: runSets, Summary: "Returns the difference of sets."},
-		{Name: "sunionstore", Arity: -3, Flags: storing, Keys: AllKeys, Run: runSets, Summary: "Stores the union of sets."},
-		{Name: "sinterstore", Arity: -3, Flags: storing, Keys: AllKeys, Run: runSets, Summary: "Stores the intersection of sets."},
-		{Name: "sdiffstore", Arity: -3, Flags: storing, Keys: AllKeys, Run: runSets, Summary: "Stores the difference of sets."},
+		{Name: "sunion", Arity: -2, Flags: combining, Keys: AllKeys, Run: runSets, Summary: "Returns the union of sets."},
+		{Name: "sinter", Arity: -2, Flags: combining, Keys: AllKeys, Run: runSets, Summary: "Returns the intersection of sets."},
+		{Name: "sdiff", Arity: -2, Flags: combining, Keys: AllKeys, Run: runSets, Summary: "Returns the difference of sets."},
+		{Name: "sunionstore", Arity: -3, Flags: combiningInto, Keys: AllKeys, Run: runSets, Summary: "Stores the union of sets."},
+		{Name: "sinterstore", Arity: -3, Flags: combiningInto, Keys: AllKeys, Run: runSets, Summary: "Stores the intersection of sets."},
+		{Name: "sdiffstore", Arity: -3, Flags: combiningInto, Keys: AllKeys, Run: runSets, Summary: "Stores the difference of sets."},
 		{Name: "sintercard", Arity: -3, Flags: movable, Counted: 1, Run: runSetCard, Summary: "Counts the members of the intersection of sets."},
 	})
 }
@@ -61,8 +61,13 @@ func runSets(t *Tx, q Request, r *wire.Reply) error {
 			return err
 		}
 	}
-	found, err := x.in(t, false)
+	reader := newSetReader(t)
+	defer reader.release()
+	found, err := x.in(reader, false)
 	if err != nil {
+		return err
+	}
+	if err := reader.hold(storedMemberCost * len(found)); err != nil {
 		return err
 	}
 	members := make([][]byte, len(found))

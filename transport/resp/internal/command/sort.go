@@ -31,8 +31,8 @@ type sorting struct {
 
 func sortCommands() []Spec {
 	return []Spec{
-		{Name: "sort", Arity: -2, Flags: Write | DenyOOM | MovableKeys | HiddenKeys, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set, and may store the result."},
-		{Name: "sort_ro", Arity: -2, Flags: ReadOnly | MovableKeys | HiddenKeys, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set."},
+		{Name: "sort", Arity: -2, Flags: Write | DenyOOM | MovableKeys | HiddenKeys | MayBeLong, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set, and may store the result."},
+		{Name: "sort_ro", Arity: -2, Flags: ReadOnly | MovableKeys | HiddenKeys | MayBeLong, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set."},
 	}
 }
 
@@ -87,25 +87,15 @@ func runSort(t *Tx, q Request, r *wire.Reply) error {
 			return err
 		}
 	}
-	list, err := s.elements(t, q.Args[0])
+	list, err := s.page(t, q.Args[0])
 	if err != nil {
 		return err
 	}
-	if !s.unsorted {
-		if list, err = s.sorted(t, list); err != nil {
-			return err
-		}
-	}
-	from := min(max(s.skip, 0), int64(len(list)))
-	to := int64(len(list))
-	if s.count >= 0 {
-		to = from + min(s.count, to-from)
-	}
-	if (to-from)*int64(len(s.gets)) > maxSorted {
+	if int64(len(list))*int64(len(s.gets)) > maxSorted {
 		return wire.LimitError(fmt.Sprintf("%s: the limit is %d strings", wire.ErrLongAnswer, maxSorted))
 	}
 	var found [][]byte
-	for _, element := range list[from:to] {
+	for _, element := range list {
 		if s.gets == nil {
 			found = append(found, element)
 		}
@@ -128,27 +118,62 @@ func runSort(t *Tx, q Request, r *wire.Reply) error {
 	return nil
 }
 
-// elements returns those of the collection, in its order if it has one.
-func (s *sorting) elements(t *Tx, key []byte) ([][]byte, error) {
-	rec, found := t.Lookup(key)
+// page returns the elements of the collection at key that LIMIT selects, in the order of the reply.
+func (s *sorting) page(t *Tx, key []byte) ([][]byte, error) {
+	rec, found := t.Outline(key)
 	if !found {
 		return nil, nil
 	}
-	how, all := transfers[op.TypeOf(rec)].read, [][]byte{[]byte("0"), []byte("-1")}
-	switch how {
-	case "smembers":
-		all = nil
+	switch kind := op.TypeOf(rec); {
+	case kind == "set":
 		if s.unsorted { // so that the answer is the same each time
-			s.unsorted, s.alphabetic, s.by = false, true, nil
+			s.alphabetic = true
+			s.by = nil
 		}
-	case "lrange", "zrange":
-	default:
+		return s.sortedPage(t, key, "smembers")
+	case kind != "list" && kind != "zset":
 		return nil, wire.ErrorOf(op.ErrWrongType)
+	case !s.unsorted:
+		return s.sortedPage(t, key, transfers[kind].read, words("0", "-1")...)
+	case kind == "list":
+		return s.storedPage(t, key, "llen", "lrange")
 	}
-	list, err := t.list(key, how, all...)
-	if s.unsorted && s.descending {
-		slices.Reverse(list)
+	return s.storedPage(t, key, "zcard", "zrange")
+}
+
+// bounds returns the positions that LIMIT selects among size elements, without to.
+func (s *sorting) bounds(size int) (from, to int) {
+	from = int(min(max(s.skip, 0), int64(size)))
+	if s.count < 0 {
+		return from, size
 	}
+	return from, from + int(min(s.count, int64(size-from)))
+}
+
+// sortedPage sorts all elements, which a command reads.
+func (s *sorting) sortedPage(t *Tx, key []byte, read string, args ...[]byte) ([][]byte, error) {
+	list, err := t.list(key, read, args...)
+	if err != nil {
+		return nil, err
+	}
+	list, err = s.sorted(t, list)
+	from, to := s.bounds(len(list))
+	return list[from:to], err
+}
+
+// storedPage reads only the selected elements, in the order of the collection. count and read are the commands for its type.
+func (s *sorting) storedPage(t *Tx, key []byte, count, read string) ([][]byte, error) {
+	a, err := t.answer(op.Elements{Key: key, Name: []byte(count)})
+	size := int(a.Number)
+	from, to := s.bounds(size)
+	if err != nil || from == to {
+		return nil, err
+	}
+	if !s.descending {
+		return t.list(key, read, digits(from), digits(to-1))
+	}
+	list, err := t.list(key, read, digits(size-to), digits(size-from-1))
+	slices.Reverse(list)
 	return list, err
 }
 

@@ -39,10 +39,10 @@ func sortedCommands() []Spec {
 		{Name: "zinter", Arity: -3, Flags: movable, Counted: 1, Run: runSorted, Summary: "Returns the intersection of sorted sets."},
 		{Name: "zdiff", Arity: -3, Flags: movable, Counted: 1, Run: runSorted, Summary: "Returns the difference of sorted sets."},
 		{Name: "zintercard", Arity: -3, Flags: movable, Counted: 1, Run: runSorted, Summary: "Counts the members of the intersection of sorted sets."},
-		{Name: "zunionstore", Arity: -4, Flags: storing | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the union of sorted sets."},
-		{Name: "zinterstore", Arity: -4, Flags: storing | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the intersection of sorted sets."},
-		{Name: "zdiffstore", Arity: -4, Flags: storing | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the difference of sorted sets."},
-		{Name: "zrangestore", Arity: -5, Flags: storing, Keys: twoKeys, Run: runRangeStore, Summary: "Stores a range of members of a sorted set."},
+		{Name: "zunionstore", Arity: -4, Flags: combiningInto | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the union of sorted sets."},
+		{Name: "zinterstore", Arity: -4, Flags: combiningInto | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the intersection of sorted sets."},
+		{Name: "zdiffstore", Arity: -4, Flags: combiningInto | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the difference of sorted sets."},
+		{Name: "zrangestore", Arity: -5, Flags: combiningInto, Keys: twoKeys, Run: runRangeStore, Summary: "Stores a range of members of a sorted set."},
 	})
 }
 
@@ -160,18 +160,16 @@ func runSorted(t *Tx, q Request, r *wire.Reply) error {
 	if q.Name == "zintercard" {
 		return x.count(t, true, r)
 	}
-	found, err := x.in(t, true)
+	reader := newSetReader(t)
+	defer reader.release()
+	found, err := x.in(reader, true)
 	switch {
 	case err != nil:
 		return err
 	case q.Counted == 2:
-		return t.replaceSorted(q, found, r)
+		return reader.replaceSorted(q, found, r)
 	case x.scores:
-		list := make([][]byte, 0, 2*len(found))
-		for _, e := range found {
-			list = append(list, e.member, number.AppendScore(nil, e.score))
-		}
-		r.Pairs(list, r.Score)
+		renderScored(r, found)
 	default:
 		r.Array(len(found))
 		for _, e := range found {
@@ -218,12 +216,34 @@ func (x *combination) options(q Request, rest [][]byte) error {
 	return nil
 }
 
-func (t *Tx) replaceSorted(q Request, set []scored, r *wire.Reply) error {
+// renderScored appends members with their scores, as Reply.Pairs does.
+func renderScored(r *wire.Reply, set []scored) {
+	if r.Proto < 3 {
+		r.Array(2 * len(set))
+	} else {
+		r.Array(len(set))
+	}
+	var score []byte
+	for _, e := range set {
+		if r.Proto >= 3 {
+			r.Array(2)
+		}
+		score = number.AppendScore(score[:0], e.score)
+		r.Bulk(e.member)
+		r.Score(score)
+	}
+}
+
+// replaceSorted stores a sorted set at the first key of a command.
+func (s *setReader) replaceSorted(q Request, set []scored, r *wire.Reply) error {
+	if err := s.hold((storedMemberCost + storedScoreCost) * len(set)); err != nil {
+		return err
+	}
 	list := make([][]byte, 0, 2*len(set))
 	for _, e := range set {
 		list = append(list, number.AppendScore(nil, e.score), e.member)
 	}
-	return t.replace(q.Args[0], q.Name, "zadd", list, len(set), r)
+	return s.t.replace(q.Args[0], q.Name, "zadd", list, len(set), r)
 }
 
 // runRangeStore is ZRANGESTORE.
@@ -245,27 +265,24 @@ func runRangeStore(t *Tx, q Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
+	reader := newSetReader(t)
+	defer reader.release()
 	if !byMember {
-		return t.replaceSorted(q, scoredOf(list), r)
+		return reader.replaceSorted(q, scoredOf(list), r)
 	}
-	set, err := t.withScores(q.Args[1], list)
+	set, err := reader.withScores(q.Args[1], list)
 	if err != nil {
 		return err
 	}
-	return t.replaceSorted(q, set, r)
+	return reader.replaceSorted(q, set, r)
 }
 
 // withScores looks up the scores of members of the sorted set at key.
-func (t *Tx) withScores(key []byte, members [][]byte) ([]scored, error) {
-	source, err := t.operandAt(key, true)
+func (s *setReader) withScores(key []byte, members [][]byte) ([]scored, error) {
+	source, err := s.t.operandAt(key, true)
 	if err != nil {
 		return nil, err
 	}
-	list := make([]scored, len(members))
-	for i, member := range members {
-		list[i].member = member
-	}
-	reader := newSetReader(t)
-	defer reader.release()
-	return list, reader.match(source, list, func(i int, score float64) { list[i].score = score })
+	list := scoredOnce(members)
+	return list, s.match(source, &scoredSet{list: list}, func(i int, score float64) { list[i].score = score })
 }
