@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -21,11 +22,11 @@ type Dictionary struct {
 	encoded []byte
 	content []byte // in zstd's format
 
-	decoders sync.Pool // of *zstd.Decoder
-}
+	decoders atomic.Pointer[Decoders] // nil until a node serves it
 
-// none has the decoders for values without a dictionary.
-var none Dictionary
+	mu   sync.Mutex
+	kept []*decoder // idle ones, which decoders has counted
+}
 
 // Open returns the dictionary with this encoding, which it copies.
 func Open(encoded []byte) (*Dictionary, error) {
@@ -65,29 +66,4 @@ func (d *Dictionary) Encoded() []byte {
 		return nil
 	}
 	return d.encoded
-}
-
-// decode fills no more than the capacity of b.
-func (d *Dictionary) decode(frame, b []byte) ([]byte, error) {
-	if d == nil {
-		d = &none
-	}
-	decoder, err := d.decoder()
-	if err != nil {
-		return nil, err
-	}
-	defer d.decoders.Put(decoder)
-	return decoder.DecodeAll(frame, b)
-}
-
-func (d *Dictionary) decoder() (*zstd.Decoder, error) {
-	idle, found := d.decoders.Get().(*zstd.Decoder)
-	if found {
-		return idle, nil
-	}
-	options := []zstd.DOption{zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(Longest), zstd.WithDecodeAllCapLimit(true)}
-	if len(d.content) > 0 {
-		options = append(options, zstd.WithDecoderDicts(d.content))
-	}
-	return zstd.NewReader(nil, options...)
 }

@@ -23,7 +23,7 @@ type Compressor struct {
 
 	mu       sync.Mutex
 	scopes   map[string]*scope // of a leader, by name
-	sampling int               // scopes with a sample
+	sampling int               // samples that have a place
 	now      time.Time         // of the last tick
 
 	retirer retirer // only Maintain uses it
@@ -103,18 +103,30 @@ func (c *Compressor) begin(name, key []byte, length int) (*scope, *compressed.Di
 	if s == nil {
 		s = c.addScopeLocked(string(name))
 	}
-	if c.sampling < mostSamples && s.wantsSample(c.now) {
-		s.sample = newSample(c.now)
-		c.sampling++
-	}
-	if s.sample != nil {
-		s.sample.add(key, length)
-	}
+	c.sampleLocked(s, key, length)
 	tries := s.tries(length)
 	if !tries {
 		return nil, nil
 	}
 	return s, s.dictionary
+}
+
+func (c *Compressor) sampleLocked(s *scope, key []byte, length int) {
+	if s.wantsSample(c.now) {
+		s.sample = newSample(c.now)
+	}
+	if s.sample == nil {
+		return
+	}
+	if s.sample.needsPlace(key) {
+		if c.sampling >= mostSamples {
+			s.sample.waits = true
+			return
+		}
+		s.sample.place(c.now)
+		c.sampling++
+	}
+	s.sample.add(key, length)
 }
 
 func (c *Compressor) addScopeLocked(name string) *scope {

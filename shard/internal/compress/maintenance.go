@@ -17,6 +17,9 @@ import (
 func (c *Compressor) Maintain() {
 	p := c.currentPolicy()
 	stored := c.group.FSM.Dictionaries()
+	for _, d := range stored {
+		c.node.decoders.Serve(d.Dictionary)
+	}
 	now := time.Now()
 	proposes := (p.IsOn() || len(stored) > 0) && c.mayPropose()
 	c.mu.Lock()
@@ -60,18 +63,30 @@ func (c *Compressor) followLocked(p *compresspolicy.Policy, stored []raftfsm.Dic
 
 func (c *Compressor) checkSamplesLocked(proposes bool) {
 	c.sampling = 0
+	wanted := c.placeIsWantedLocked()
 	for _, s := range c.scopes {
 		switch {
 		case s.sample == nil:
 			continue
 		case proposes && s.sample.ready(c.now):
 			c.startLearningLocked(s)
-		case s.sample.expired(c.now):
+		case s.sample.expired(c.now), wanted && s.sample.idles(c.now):
 			s.sample = nil
 			continue
 		}
-		c.sampling++
+		if s.sample.placed {
+			c.sampling++
+		}
 	}
+}
+
+func (c *Compressor) placeIsWantedLocked() bool {
+	for _, s := range c.scopes {
+		if s.sample != nil && s.sample.waits {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *Compressor) startLearningLocked(s *scope) {

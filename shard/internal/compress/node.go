@@ -11,7 +11,10 @@ const (
 	// A node keeps an encoder for each memoryPerEncoder bytes of its records, between leastEncoders and mostEncoders.
 	memoryPerEncoder            = 48 << 20
 	leastEncoders, mostEncoders = 4, 64
-	// trimPeriod is after how long an idle encoder is freed at the earliest.
+	// Likewise for decoders. They take at most 1/64 of that memory, or 8 MiB.
+	memoryPerDecoder            = 16 << 20
+	leastDecoders, mostDecoders = 32, 1024
+	// trimPeriod is after how long an idle encoder is freed at the earliest. Decoders are freed that often.
 	trimPeriod = 30 * time.Second
 	// restFactor: after learning, a node rests so many times as long before it tries to improve a dictionary.
 	restFactor = 20
@@ -20,6 +23,7 @@ const (
 // Node has what all groups of a node share. Any goroutine may use it.
 type Node struct {
 	encoders *compressed.Encoders
+	decoders *compressed.Decoders
 	buffers  sync.Pool // of *buffer
 
 	mu       sync.Mutex
@@ -31,10 +35,16 @@ type Node struct {
 // NewNode takes the node's memory for records, in bytes, or 0 if that is not known.
 func NewNode(memory int64) *Node {
 	encoders := int64(mostEncoders)
+	decoders := int64(mostDecoders)
 	if memory > 0 {
 		encoders = min(max(memory/memoryPerEncoder, leastEncoders), mostEncoders)
+		decoders = min(max(memory/memoryPerDecoder, leastDecoders), mostDecoders)
 	}
-	return &Node{encoders: compressed.NewEncoders(int(encoders)), buffers: sync.Pool{New: func() any { return new(buffer) }}}
+	return &Node{
+		encoders: compressed.NewEncoders(int(encoders)),
+		decoders: compressed.NewDecoders(int(decoders)),
+		buffers:  sync.Pool{New: func() any { return new(buffer) }},
+	}
 }
 
 // Maintain is called at every tick.
@@ -44,6 +54,7 @@ func (n *Node) Maintain() {
 	if time.Since(n.trimmed) >= trimPeriod {
 		n.trimmed = time.Now()
 		n.encoders.Trim()
+		n.decoders.Trim()
 	}
 }
 

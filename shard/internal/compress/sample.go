@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	// mostSamples is how many scopes of a group take a sample at a time.
+	// mostSamples is how many samples of a group have a place at a time. A sample needs one for its leastKeys-th key, or for more than
+	// smallSample bytes of keys. So quiet scopes take no place.
 	mostSamples = 8
+	smallSample = 16 << 10
 	// A sample that is not full will do after partialTime, if it has leastKeys. Otherwise it ends after sampleTime.
 	leastKeys   = 64
 	partialTime = 10 * time.Second
@@ -32,6 +34,10 @@ type sample struct {
 	bytes int
 	taken bool // for learning. Nobody changes it then
 
+	keyBytes int
+	placed   bool // it is one of the mostSamples
+	waits    bool // it has missed a key, because it had no place
+
 	rereads int
 }
 
@@ -45,8 +51,29 @@ func (s *sample) add(key []byte, length int) {
 	}
 	if _, known := s.keys[string(key)]; !known {
 		s.keys[string(key)] = struct{}{}
+		s.keyBytes += len(key)
 		s.bytes += max(len(key), min(length, compressed.SamplePart))
 	}
+}
+
+// needsPlace reports whether the sample must have a place before it takes a key.
+func (s *sample) needsPlace(key []byte) bool {
+	small := len(s.keys)+1 < leastKeys && s.keyBytes+len(key) <= smallSample
+	return !small && !s.placed && !s.taken && !s.full()
+}
+
+// place gives a sample that has waited the time to fill.
+func (s *sample) place(now time.Time) {
+	if s.waits {
+		s.begun = now
+	}
+	s.placed = true
+	s.waits = false
+}
+
+// idles reports whether the sample keeps a place for a few long keys.
+func (s *sample) idles(now time.Time) bool {
+	return s.placed && !s.taken && !s.ready(now) && now.Sub(s.begun) >= partialTime
 }
 
 func (s *sample) ready(now time.Time) bool {

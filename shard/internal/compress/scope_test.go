@@ -97,3 +97,47 @@ func TestASampleWithoutValuesIsReadAgainAndCountsAsNoAttempt(t *testing.T) {
 		t.Errorf("%d reads, want %d; a new sample begins at once: %t", reads, 1+mostRereads, s.wantsSample(now))
 	}
 }
+
+// write offers a compressor so many different keys of a scope, and returns its sample.
+func write(c *Compressor, scope string, keys, keyBytes int) *sample {
+	for i := range keys {
+		c.begin([]byte(scope), fmt.Appendf(nil, "%0*d", keyBytes, i), 200)
+	}
+	return c.scopes[scope].sample
+}
+
+func TestQuietScopesKeepNoOtherFromItsSample(t *testing.T) {
+	t.Parallel()
+	for name, keyBytes := range map[string]int{"short keys": 20, "long keys": 4000} {
+		c := New(nil, nil)
+		for i := range 3 * mostSamples {
+			write(c, fmt.Sprint("quiet", i), 10, keyBytes)
+		}
+		busy := write(c, "busy", 5000, 20)
+		if keyBytes > 20 {
+			c.now = c.now.Add(partialTime)
+			c.checkSamplesLocked(false)
+			busy = write(c, "busy", 5000, 20)
+		}
+		if busy == nil || !busy.full() {
+			t.Errorf("%s: the busy scope has no full sample", name)
+		}
+	}
+}
+
+func TestOnlyAFewSamplesAreLargeAtATime(t *testing.T) {
+	t.Parallel()
+	c := New(nil, nil)
+	ready := 0
+	for i := range 3 * mostSamples {
+		s := write(c, fmt.Sprint(i), 1000, 20)
+		if s.ready(c.now.Add(partialTime)) {
+			ready++
+		} else if len(s.keys) >= leastKeys {
+			t.Errorf("a sample without a place has %d keys", len(s.keys))
+		}
+	}
+	if ready != mostSamples {
+		t.Errorf("%d samples are ready, want %d", ready, mostSamples)
+	}
+}
