@@ -60,7 +60,7 @@ func (c *Call) appendPairs(all []position, pair func(index uint32) tree.Change) 
 			all = all[1:]
 		}
 		c.Apply(batch)
-		batch = batch[:0]
+		batch = batch[:0] // not overwritten: its keys stay valid
 	}
 }
 

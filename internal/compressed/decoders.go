@@ -16,8 +16,13 @@ type decoder struct {
 	counted    bool // a dictionary may keep it
 }
 
-// The spare decoders, for values with a dictionary and without.
-var spareWith, spareWithout sync.Pool
+// spares are idle decoders that no dictionary keeps.
+type spares struct {
+	decoders sync.Pool // of *decoder
+}
+
+// The spares for values with a dictionary, and without.
+var sparesWith, sparesWithout spares
 
 // Decoders bounds how many decoders the dictionaries of a node keep. Any goroutine may use it.
 type Decoders struct {
@@ -32,7 +37,7 @@ type Decoders struct {
 func NewDecoders(most int) *Decoders { return &Decoders{most: most, keepers: map[*Dictionary]int{}} }
 
 // Serve lets a dictionary keep decoders within the bound. It may be called again.
-func (ds *Decoders) Serve(d *Dictionary) { d.decoders.CompareAndSwap(nil, ds) }
+func (ds *Decoders) Serve(d *Dictionary) { d.bound.CompareAndSwap(nil, ds) }
 
 // Trim frees all idle decoders. The dictionaries that are read most get theirs back first.
 func (ds *Decoders) Trim() {
@@ -78,11 +83,11 @@ func (d *Dictionary) decode(frame, b []byte) ([]byte, error) {
 	return x.DecodeAll(frame, b)
 }
 
-func (d *Dictionary) spareDecoders() *sync.Pool {
+func (d *Dictionary) spares() *spares {
 	if d == nil {
-		return &spareWithout
+		return &sparesWithout
 	}
-	return &spareWith
+	return &sparesWith
 }
 
 func (d *Dictionary) takeDecoder() (*decoder, error) {
@@ -90,7 +95,7 @@ func (d *Dictionary) takeDecoder() (*decoder, error) {
 	if x != nil {
 		return x, nil
 	}
-	x, found := d.spareDecoders().Get().(*decoder)
+	x, found := d.spares().decoders.Get().(*decoder)
 	switch {
 	case !found:
 		return newDecoder(d)
@@ -118,11 +123,11 @@ func (d *Dictionary) takeKept() *decoder {
 
 func (d *Dictionary) giveDecoder(x *decoder) {
 	if !x.counted && d != nil {
-		ds := d.decoders.Load()
+		ds := d.bound.Load()
 		x.counted = ds != nil && ds.admit(d)
 	}
 	if !x.counted {
-		d.spareDecoders().Put(x)
+		d.spares().decoders.Put(x)
 		return
 	}
 	d.mu.Lock()

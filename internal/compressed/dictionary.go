@@ -22,10 +22,10 @@ type Dictionary struct {
 	encoded []byte
 	content []byte // in zstd's format
 
-	decoders atomic.Pointer[Decoders] // nil until a node serves it
+	bound atomic.Pointer[Decoders] // nil until a node serves it
 
 	mu   sync.Mutex
-	kept []*decoder // idle ones, which decoders has counted
+	kept []*decoder // idle ones, which bound has counted
 }
 
 // Open returns the dictionary with this encoding, which it copies.

@@ -246,7 +246,7 @@ func subtract(reader *setReader, members *scoredSet, sets []operand) ([]scored, 
 		}
 	}
 	members.dropIndex()
-	rest := members.list[:0]
+	rest := members.list[:0] // not overwritten: a filter in place
 	for i, e := range members.list {
 		if !unwanted[i] {
 			rest = append(rest, e)

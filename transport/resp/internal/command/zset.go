@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
@@ -228,7 +229,7 @@ func renderScored(r *wire.Reply, set []scored) {
 		if r.Proto >= 3 {
 			r.Array(2)
 		}
-		score = number.AppendScore(score[:0], e.score)
+		score = number.AppendScore(reuse.Empty(score), e.score)
 		r.Bulk(e.member)
 		r.Score(score)
 	}
