@@ -28,6 +28,16 @@ func (c *lastChanges) of(keyHash uint64) (index uint64) {
 	return max(min(*first, *second), c.ofAll)
 }
 
+// ofAbsent returns an index after which none of the absent keys has changed. These have no version that would tell.
+func (c *lastChanges) ofAbsent(items []op.Item) (index uint64) {
+	for i := range items {
+		if items[i].Version == 0 {
+			index = max(index, c.of(xxhash.Sum64(items[i].Key)))
+		}
+	}
+	return index
+}
+
 // cellsOf uses the middle of the hash, because its end may choose the slot.
 func (c *lastChanges) cellsOf(keyHash uint64) (first, second *uint64) {
 	return &c.cells[(keyHash>>16)%changeCells], &c.cells[(keyHash>>32)%changeCells]

@@ -1,12 +1,15 @@
 package redis
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/testkit/simcluster"
+	"github.com/ringraft/ringraft/internal/testkit/workload"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -46,6 +49,41 @@ func TestSimADelOfAThousandRemoteKeysCostsFewCalls(t *testing.T) {
 		cost := c.measure(func() { client.want("2", "DEL"+names.String()) })
 		if len(cost.calls) > 20 || cost.commits > 8 {
 			t.Errorf("got %v", cost)
+		}
+	})
+}
+
+// One key is absent in each round of the MGET. The other one is read late, between an MSET and a DEL of both.
+func TestSimMGetNoticesAKeyThatComesAndGoes(t *testing.T) {
+	t.Parallel()
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		c := newScaleCluster(t, 6, 4)
+		m := c.ClusterMap()
+		var early string // in another remote group
+		for _, g := range m.Groups[1:] {
+			if c.Nodes[c.entry].Node.Shown(g.ID) == 0 {
+				early = string(workload.KeyOf(m, g.ID))
+			}
+		}
+		writer := c.connect(c.Leader(c.group.ID))
+		c.Fabric.SetDelay(farRoundTrip / 10)
+		readOfValue := op.Append(nil, op.MGet{Keys: [][]byte{[]byte(c.tag + "late")}})
+		readOfVersion := op.Append(nil, op.MStat{Keys: [][]byte{[]byte(early)}})
+		var stored, deleted atomic.Bool
+		c.Lag.Store(new(func(request []byte) {
+			switch {
+			case bytes.Contains(request, readOfValue) && !stored.Load():
+				time.Sleep(farRoundTrip)
+				writer.run("MSET {t}late 1 " + early + " 1")
+				stored.Store(true)
+			case bytes.Contains(request, readOfVersion) && stored.Load() && !deleted.Load():
+				deleted.Store(true)
+				writer.run("DEL {t}late " + early)
+			}
+		}))
+		c.connect(c.entry).want("nil nil", "READMODE linearizable ; MGET {t}late "+early)
+		if !deleted.Load() {
+			t.Error("the DEL has not met the MGET")
 		}
 	})
 }

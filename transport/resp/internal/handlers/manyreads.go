@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -74,11 +75,14 @@ type manyRead struct {
 type readRound struct {
 	items []*op.Item // by the position of the key
 	parts [][]int    // positions that one operation has read
-	bytes int
+	// absentSince has for each part the index after which its absent keys have not changed.
+	absentSince []uint64
+	bytes       int
 }
 
-func (r *readRound) add(part []int, items []op.Item) {
+func (r *readRound) add(part []int, items []op.Item, absentSince uint64) {
 	r.parts = append(r.parts, part)
+	r.absentSince = append(r.absentSince, absentSince)
 	for n, i := range part {
 		r.items[i] = &items[n]
 	}
@@ -91,10 +95,13 @@ func (r *readRound) reads() (reads stats.Reads) {
 	return reads
 }
 
+// versions makes one up for each absent key. So two rounds differ if the key was created and deleted between them.
 func (r *readRound) versions() []uint64 {
 	versions := make([]uint64, len(r.items))
-	for i, it := range r.items {
-		versions[i] = it.Version
+	for n, part := range r.parts {
+		for _, i := range part {
+			versions[i] = cmp.Or(r.items[i].Version, ^r.absentSince[n])
+		}
 	}
 	return versions
 }
@@ -195,7 +202,8 @@ func (m *manyRead) validate(ctx context.Context, round *readRound, earlier []uin
 	if earlier == nil {
 		return false, nil
 	}
-	changed := func(i int) bool { return round.items[i].Version != earlier[i] }
+	current := round.versions()
+	changed := func(i int) bool { return current[i] != earlier[i] }
 	quiet := slices.DeleteFunc(slices.Clone(round.parts), func(part []int) bool { return slices.ContainsFunc(part, changed) })
 	if busy := len(round.parts) - len(quiet); busy != 1 {
 		return busy == 0, nil
@@ -263,7 +271,7 @@ func (m *manyRead) readParts(ctx context.Context, keys [][]byte, opts caller.Opt
 		if err := memory.Await(round.bytes + len(keys)*(wire.ArgCost+itemCost)); err != nil {
 			return wire.NoMemory(err)
 		}
-		round.add(part, res.Items)
+		round.add(part, res.Items, res.Version)
 		return nil
 	})
 }
@@ -295,7 +303,7 @@ func (m *manyRead) readVersions(ctx context.Context, keys [][]byte) (*readRound,
 				res.Items[i].Version = 0
 			}
 		}
-		round.add(part, res.Items)
+		round.add(part, res.Items, res.Version)
 		return nil
 	})
 }
@@ -316,7 +324,7 @@ func (m *manyRead) statEach(ctx context.Context, keys [][]byte) (*readRound, err
 			if res.Err != nil {
 				return nil, wire.ErrorOf(res.Err)
 			}
-			round.add([]int{len(round.parts)}, []op.Item{{Version: res.Version}})
+			round.add([]int{len(round.parts)}, []op.Item{{Version: res.Version}}, 0)
 		}
 	}
 	return round, nil
