@@ -36,6 +36,16 @@ func (a *answer) Reply(res op.Result) {
 	a.conn.reply(a, &res)
 }
 
+// Reserve lets a replica ask before it loads the values of a read.
+func (a *answer) Reserve(bytes int) bool {
+	_, repeatable := a.op.(op.Read)
+	reserved := !repeatable || a.read.waited || a.conn.account.TryReserve(bytes)
+	if !reserved {
+		a.read.lacks = int32(bytes)
+	}
+	return reserved
+}
+
 // Check lets the coordinator of a transaction ask its origin.
 func (a *answer) Check(attempt origin.Attempt) origin.Verdict { return a.conn.origin.Check(attempt) }
 
@@ -96,7 +106,7 @@ func (c *serverConn) reply(a *answer, res *op.Result) {
 		c.log.Error("a request was answered twice; the second answer is dropped", "operation", a.code)
 		return
 	}
-	size := res.Payload()
+	size := max(res.Payload(), int(a.read.lacks))
 	postponed := size > budget.Allowance && c.postponeLocked(a, size)
 	if postponed {
 		return

@@ -92,7 +92,8 @@ type directRead struct {
 	epoch, bound uint64
 	level        op.Level
 	noTouch      bool
-	waited       bool // for the memory of its answer
+	waited       bool  // for the memory of its answer
+	lacks        int32 // bytes that Reserve has refused, so the result is an error
 }
 
 // postponedRead waits for size bytes.
@@ -107,11 +108,14 @@ func (c *serverConn) postponeLocked(a *answer, size int) (postponed bool) {
 		c.account.Keep() // its memory passes to the outbox
 		return false
 	}
-	reserved := c.account.TryReserve(size)
-	_, reads := a.op.(op.Read)
-	if reserved || !reads || a.waits || c.ending != nil {
-		return false
+	if a.read.lacks == 0 {
+		reserved := c.account.TryReserve(size)
+		_, reads := a.op.(op.Read)
+		if reserved || !reads || a.waits || c.ending != nil {
+			return false
+		}
 	}
+	a.read.lacks = 0
 	a.read.waited = true
 	c.postponed = append(c.postponed, postponedRead{answer: a, size: size})
 	if len(c.postponed) == 1 {
@@ -136,7 +140,7 @@ func (c *serverConn) repeatReads(next postponedRead) {
 func (c *serverConn) repeatRead(a *answer, size int) {
 	c.writer.Signal()
 	defer c.account.EndRequest()
-	if err := c.account.Await(size); err != nil {
+	if err := c.account.AwaitAs(budget.Reading, size, nil); err != nil {
 		a.Reply(op.Fail(noMemory(err)))
 		return
 	}

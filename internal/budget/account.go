@@ -30,7 +30,7 @@ type Account struct {
 
 	// Of the present request, see reserve.go.
 	ticket   atomic.Int64 // its place in the queue; 0 before its first reservation
-	reading  atomic.Bool
+	purpose  atomic.Uint32
 	source   atomic.Int64
 	trying   atomic.Bool
 	detached atomic.Pointer[detachment]
@@ -177,12 +177,12 @@ func (p *Part) Await(n int) error {
 	return nil
 }
 
-// AwaitCopy is Await for a buffer that is copied into a new one of n bytes. The old one usually counts as working memory. A read may
-// use that memory itself, see [Room]. So it reserves both buffers, unless the node can never have that much.
-func (p *Part) AwaitCopy(n int) error {
-	if p.Account != nil && p.Account.reading.Load() && p.charged > Allowance {
+// AwaitCopy is Await for a part in which a buffer of so many bytes is copied into a larger one. The old buffer usually counts as working
+// memory. If the request may use that memory itself, it reserves both buffers, unless it can never have that much without an eviction.
+func (p *Part) AwaitCopy(n, copied int) error {
+	if p.Account.presentPurpose().usesWorkingMemory() && copied > Allowance {
 		denied := p.Account.denied.Load()
-		if err := p.Account.Await(n); err != nil && !IsFinal(err) {
+		if err := p.Account.AwaitAs(Reading, n-int(p.charged)+copied, nil); err != nil && !IsFinal(err) {
 			return err
 		}
 		p.Account.denied.Store(denied)

@@ -38,7 +38,7 @@ type Room struct {
 	Spare     int64 // what records leave of their share
 	Evictable int64 // what eviction can add to that
 	Pending   int64 // what unfinished writes may return
-	ForReads  int64 // what the largest request may use on top, if it is a read
+	Working   int64 // what the largest request may use on top, depending on its Purpose
 	// Assumed says that the node does not know its memory. Spare is then only for a request beyond half of the budget.
 	Assumed bool
 }
@@ -174,9 +174,10 @@ type seat struct {
 	reserved int64        // what the account may hold until the end of its request
 	left     bool
 
-	forRead atomic.Bool   // the last grant was for a read
-	clock   progressClock // only reviews use it
-	passed  overtaking    // likewise
+	working  atomic.Bool   // the last grant may use the working memory
+	borrowed atomic.Int64  // how much of the records' share a review has lent it, until the reply is sent
+	clock    progressClock // only reviews use it
+	passed   overtaking    // likewise
 }
 
 // updateLocked charges the budget for the present state of the account.
@@ -198,6 +199,9 @@ func (s *seat) updateLocked() {
 func (s *seat) setGrantedLocked(bytes int64) {
 	before := s.granted.Swap(bytes)
 	s.budget.granted.Add(bytes - before)
+	if bytes == 0 {
+		s.borrowed.Store(0)
+	}
 }
 
 // lacksLocked returns by how much the charge must grow, so that the account can take n more bytes.
@@ -206,10 +210,10 @@ func (s *seat) lacksLocked(n int64) int64 {
 }
 
 // grantLocked reserves n bytes beyond those that the account holds.
-func (s *seat) grantLocked(n int64) {
+func (s *seat) grantLocked(n int64, p Purpose) {
 	s.plain = s.charged.Load() - s.granted.Load()
 	s.setGrantedLocked(s.granted.Load() + s.lacksLocked(n))
-	s.forRead.Store(s.account.reading.Load())
+	s.working.Store(p.usesWorkingMemory())
 	s.reserveLocked(max(s.reserved, s.account.held.Load()+n))
 	s.account.Progress(leastProgress)
 }

@@ -152,10 +152,10 @@ func (l *ledger) admits(h *holder, n int64, room Room) bool {
 	request := l.requestOf(h)
 	largest := max(l.largest, request+n)
 	if request+n < l.largest {
-		room.ForReads = 0
+		room.Working = 0
 	}
 	switch {
-	case l.excess(n) > room.Spare+room.Evictable+room.Pending+room.ForReads:
+	case l.excess(n) > room.Spare+room.Evictable+room.Pending+room.Working:
 		return false
 	case request == l.largest:
 		return true

@@ -26,6 +26,7 @@ const (
 type waiter struct {
 	seat      *seat
 	kind      waitKind
+	purpose   Purpose
 	bytes     int64 // beyond those that the account holds
 	ticket    int64
 	continues bool // the request has reserved memory before
@@ -83,7 +84,7 @@ func (w *waiter) finish(refusal error) {
 	}
 	if refusal == nil && w.reserves() {
 		a.beginRequestLocked() // another request of the connection may have ended meanwhile
-		w.seat.grantLocked(w.bytes)
+		w.seat.grantLocked(w.bytes, w.purpose)
 	}
 	w.seat.budget.queue.remove(w)
 	w.err = refusal

@@ -60,7 +60,7 @@ func (a *Account) TryReserve(n int) (reserved bool) {
 	a.beginRequestLocked()
 	for _, s := range a.seats() {
 		if s != nil {
-			s.grantLocked(int64(n))
+			s.grantLocked(int64(n), a.presentPurpose())
 		}
 	}
 	return true
@@ -85,17 +85,19 @@ func (a *Account) beginRequestLocked() (isNew bool) {
 }
 
 // Await reserves n more bytes until the end of the request, and waits for its turn if need be. The error is a *Shortage.
-func (a *Account) Await(n int) error { return a.await(n, reservation, nil) }
+func (a *Account) Await(n int) error { return a.AwaitAs(a.presentPurpose(), n, nil) }
 
-// AwaitFor is Await for a request that may write. It calls describe before anything is evicted for the request.
-func (a *Account) AwaitFor(n int, describe func() claim.Claim) error {
-	return a.await(n, reservation, describe)
+// AwaitAs is Await for a purpose. It calls describe before anything is evicted for the request. describe may be nil.
+func (a *Account) AwaitAs(p Purpose, n int, describe func() claim.Claim) error {
+	return a.await(n, reservation, p, describe)
 }
 
 // AwaitWithinLimit is Await for a client that has not logged in. It gets none of the records' memory.
-func (a *Account) AwaitWithinLimit(n int) error { return a.await(n, strangersReservation, nil) }
+func (a *Account) AwaitWithinLimit(n int) error {
+	return a.await(n, strangersReservation, Holding, nil)
+}
 
-func (a *Account) await(n int, kind waitKind, describe func() claim.Claim) error {
+func (a *Account) await(n int, kind waitKind, p Purpose, describe func() claim.Claim) error {
 	if a == nil {
 		return nil
 	}
@@ -109,11 +111,11 @@ func (a *Account) await(n int, kind waitKind, describe func() claim.Claim) error
 	}
 	deadline := time.Now().Add(MaxWait)
 	for _, s := range a.seats() {
-		granted := s.tryGrant(int64(n))
+		granted := s.tryGrant(int64(n), p)
 		if granted {
 			continue
 		}
-		w := &waiter{seat: s, kind: kind, bytes: int64(n), ticket: a.ticket.Load(), continues: !isNew, trying: trying, claim: describe}
+		w := &waiter{seat: s, kind: kind, purpose: p, bytes: int64(n), ticket: a.ticket.Load(), continues: !isNew, trying: trying, claim: describe}
 		if err := w.wait(deadline); err != nil {
 			a.denied.Store(a.Held() + int64(n))
 			return err
@@ -126,14 +128,14 @@ func (a *Account) await(n int, kind waitKind, describe func() claim.Claim) error
 }
 
 // tryGrant returns the unused reservation if it fails, because the request may wait for long.
-func (s *seat) tryGrant(n int64) (granted bool) {
+func (s *seat) tryGrant(n int64, p Purpose) (granted bool) {
 	if s == nil {
 		return true
 	}
 	s.account.mu.Lock()
 	defer s.account.mu.Unlock()
 	if s.coversLocked(n) {
-		s.grantLocked(n)
+		s.grantLocked(n, p)
 		return true
 	}
 	if !s.account.trying.Load() {
@@ -180,9 +182,6 @@ func (a *Account) interruption() <-chan struct{} {
 	}
 	return a.interrupted
 }
-
-// SetReading says whether the following reservations are for a read, see [Room].
-func (a *Account) SetReading(reading bool) (before bool) { return a != nil && a.reading.Swap(reading) }
 
 // SetSource says how many bytes of records the request reads. Evicting them would not help it.
 func (a *Account) SetSource(bytes int) {
@@ -254,11 +253,8 @@ func (a *Account) FileFor(n int) *os.File {
 		if s == nil {
 			continue
 		}
-		room := s.budget.room()
-		if !a.reading.Load() {
-			room.ForReads = 0
-		}
-		if a.Held()+int64(n) > s.budget.Limit()/4+room.Spare+room.ForReads {
+		room := a.presentPurpose().room(s.budget.room())
+		if a.Held()+int64(n) > s.budget.Limit()/4+room.Spare+room.Working {
 			file, _ := a.node.budget.Node.TempFile(int64(n))
 			return file
 		}

@@ -12,7 +12,7 @@ import (
 //
 //  1. Wait for the running requests.
 //  2. Take back discardable memory.
-//  3. Evict records.
+//  3. Evict records, as far as the waiter's purpose allows that (purpose.go).
 //  4. Close the connections of stalled clients.
 //  5. Refuse younger waiters that hold memory. That is only needed for a request that takes over half of all memory.
 
@@ -114,22 +114,26 @@ func (r *review) roomFor(w *waiter, largest int64) (now, best Room) {
 	if w.kind == strangersReservation {
 		return Room{}, Room{}
 	}
-	best = r.room
+	best = w.purpose.room(r.room)
 	best.Spare = r.spareFor(largest)
 	best.Evictable = max(best.Evictable-w.seat.account.source.Load(), 0)
-	if !w.seat.account.reading.Load() {
-		best.ForReads = 0
-	}
-	return Room{Spare: best.Spare, ForReads: best.ForReads}, best
+	return Room{Spare: best.Spare, Working: best.Working}, best
 }
 
-// roomAfterEviction returns the memory outside the budget that a blocked waiter can expect. Records are evicted only for the largest
-// request and the margin. Further unreserved memory must go instead, because it may grow into whatever eviction frees.
+// roomAfterEviction returns the memory outside the budget that a blocked waiter can expect. Records are evicted only for what its request
+// would lack if it were the only one. A value that will take their place also gets the room that others hold, up to its size and the margin.
+// Further unreserved memory must go instead, because it may grow into whatever eviction frees.
 func (r *review) roomAfterEviction(w *waiter) Room {
 	h := r.holders[w.seat]
 	wanted := h.bytes - h.unsent + w.lacks()
 	_, room := r.roomFor(w, wanted)
-	mostSpare := max(wanted, r.drained().largest) + margin(r.budget.Limit())
+	mostSpare := wanted - (r.budget.Limit() - r.idle) - room.Working
+	switch {
+	case w.purpose == Storing:
+		mostSpare = max(wanted, r.drained().largest) + margin(r.budget.Limit())
+	case mostSpare > 0:
+		mostSpare += margin(r.budget.Limit())
+	}
 	room.Evictable = min(room.Evictable, max(mostSpare-room.Spare, 0))
 	return room
 }
@@ -149,7 +153,7 @@ func (r *review) grant(waiters []*waiter) {
 		hasTurn := len(r.blocked) == 0 || w.continues && h.request == l.largest && h.request > 0
 		wanted := h.bytes - h.unsent + n
 		room, best := r.roomFor(w, max(wanted, l.largest))
-		most := l.limit - r.idle + best.Spare + best.Evictable + best.Pending + best.ForReads
+		most := l.limit - r.idle + best.Spare + best.Evictable + best.Pending + best.Working
 		switch {
 		case l.admitsAsSmall(h, n), l.admits(h, n, room) && (hasTurn || r.mayOvertake(w, l)):
 			if !hasTurn {
@@ -164,6 +168,7 @@ func (r *review) grant(waiters []*waiter) {
 			if l.used > l.limit && h.request == l.largest {
 				r.budget.borrower.Store(h.seat) // first, so that the budget never looks exceeded
 			}
+			h.borrowed.Store(max(h.borrowed.Load(), l.excess(0)-room.Working))
 			w.finish(nil)
 		case wanted > most && !l.isSmall(wanted):
 			h.waits = false
@@ -187,10 +192,19 @@ func (r *review) noteBorrower() Loan {
 	}
 	r.budget.borrower.Store(h.seat)
 	loan := min(l.excess(0), h.request)
-	if h.forRead.Load() {
-		loan -= r.room.ForReads
+	if h.working.Load() {
+		loan -= r.room.Working
 	}
+	loan = min(loan, r.borrowed())
 	return Loan{Bytes: max(loan, 0), Owner: h.account.ownerKey()}
+}
+
+// borrowed returns how much of the records' share the running requests were granted. Memory that was taken since is no loan.
+func (r *review) borrowed() (bytes int64) {
+	for _, h := range r.holders {
+		bytes = max(bytes, h.borrowed.Load())
+	}
+	return bytes
 }
 
 // loanFor unblocks a waiter, and returns what part of the records' share it awaits.
@@ -243,7 +257,7 @@ func (r *review) unblock(w *waiter) (loan int64) {
 	fits := func(l *ledger) bool { return l.admits(h, n, room) }
 	r.closeStalled(fits)
 	if l := r.drained(); fits(l) {
-		return l.excess(n) - room.ForReads
+		return l.excess(n) - room.Working
 	}
 	if h.stuck {
 		r.refuseYounger(w, fits)
@@ -297,15 +311,15 @@ func (r *review) refuseYounger(next *waiter, fits func(*ledger) bool) {
 // enforceLimit deals with memory that was taken without a reservation, or that records have taken since.
 func (r *review) enforceLimit() {
 	withinLimit := func(l *ledger) bool {
-		return l.used-l.limit <= min(l.largest, r.spareFor(l.largest)+r.room.ForReads+r.room.Evictable)
+		return l.used-l.limit <= min(l.largest, r.room.Working+max(r.spareFor(l.largest), r.borrowed()))
 	}
 	r.discardUntil(func() bool { return withinLimit(r.present()) })
 	r.closeStalled(withinLimit)
 	for {
 		l := r.ledger(afterClosing, func(h *holder) bool { return !h.leaving })
-		outside := r.spareFor(l.largest) + r.room.ForReads
+		outside := r.spareFor(l.largest) + r.room.Working
 		if !r.room.Assumed {
-			outside = max(outside, l.largest) // its own value may have taken the spare memory
+			outside = max(outside, min(l.largest, r.borrowed()+r.room.Working)) // its own value may have taken the spare memory
 		}
 		if l.excess(0) <= margin(l.limit)+outside {
 			return

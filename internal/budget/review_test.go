@@ -123,10 +123,10 @@ func TestRequestsTakeTurnsAndSmallOnesPass(t *testing.T) {
 func TestRecordsAreEvictedOnlyIfWaitingCannotHelp(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := withRoom(48*mib, Room{Evictable: 200 * mib, ForReads: 50 * mib})
+		b := withRoom(48*mib, Room{Evictable: 200 * mib, Working: 50 * mib})
 		reader := b.Open(nil)
 		writer := b.Open(nil)
-		reader.SetReading(true)
+		reader.SetPurpose(Reading)
 		ask(reader, 90*mib).want(t, "a read", granted)
 		write := ask(writer, 40*mib)
 		write.want(t, "a write beside it", waits)
@@ -318,7 +318,7 @@ func TestNothingIsEvictedForARefusedClaim(t *testing.T) {
 			b := withRoom(48*mib, Room{Evictable: 200 * mib})
 			a := b.Open(nil)
 			defer a.Close()
-			err := a.AwaitFor(100*mib, func() claim.Claim { return c })
+			err := a.AwaitAs(Storing, 100*mib, func() claim.Claim { return c })
 			evicted := b.room().Spare
 			if !errors.Is(err, want) || (evicted > 0) != (want == nil) {
 				t.Errorf("got %v after %d evicted bytes, want %v", err, evicted, want)
@@ -390,20 +390,23 @@ func TestAGrowingPartDoesNotOutrunTheReviews(t *testing.T) {
 func TestAReadReservesBothBuffersOfACopyIfTheNodeCanHaveThem(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		reads              bool
-		evictable, evicted int64
-	}{{true, 200 * mib, 22 * mib}, {true, 10 * mib, 0}, {false, 200 * mib, 0}} {
+		purpose  Purpose
+		working  int64
+		reserved int64
+	}{{Reading, 30 * mib, 70 * mib}, {Computing, 30 * mib, 70 * mib}, {Reading, 10 * mib, 40 * mib}, {Holding, 30 * mib, 40 * mib}} {
 		bubble.Test(t, func(t *testing.T) {
-			b := withRoom(48*mib, Room{Evictable: c.evictable})
+			b := withRoom(48*mib, Room{Evictable: 200 * mib, Working: c.working})
 			reply := Part{Account: b.Open(nil)}
-			reply.Account.SetReading(c.reads)
+			reply.Account.SetPurpose(c.purpose)
+			before := 0
 			for _, size := range []int{30 * mib, 40 * mib} {
-				if err := reply.AwaitCopy(size); err != nil {
+				if err := reply.AwaitCopy(size, before); err != nil {
 					t.Fatal(err)
 				}
+				before = size
 			}
-			if evicted := b.room().Spare; evicted != c.evicted || reply.Account.Held() != 40*mib {
-				t.Errorf("%d bytes were evicted and %d are held, want %d and 40 MiB", evicted, reply.Account.Held(), c.evicted)
+			if evicted, reserved := b.room().Spare, b.used.Load(); evicted != 0 || reserved != c.reserved || reply.Account.Held() != 40*mib {
+				t.Errorf("%+v: %d bytes were evicted, %d are reserved and %d held", c, evicted, reserved, reply.Account.Held())
 			}
 			reply.Account.Close()
 		})

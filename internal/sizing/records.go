@@ -51,8 +51,9 @@ func (s Shares) Spare(u RecordUse) int64 {
 // MostCommitted returns the logical bytes that groups reach within their limits: all of Records, and their margins.
 func (s Shares) MostCommitted() int64 { return s.Records + s.Records/16 }
 
-// ForReads returns the part of Working that a large read may use. The node takes no large write from its clients meanwhile.
-func (s Shares) ForReads() int64 { return s.Working / 2 }
+// ForRequests returns the part of Working that a large read, script or transaction may use. The node takes no large write from its clients
+// meanwhile.
+func (s Shares) ForRequests() int64 { return s.Working / 2 }
 
 // OnlyOwn returns the use as if other rules had nothing to evict.
 func (u RecordUse) OnlyOwn() RecordUse {

@@ -132,7 +132,7 @@ func (r *Reader) Take(n int) ([]byte, error) {
 	if n > BlockSize {
 		b, upload, err := r.TakeLong(n)
 		if upload != nil {
-			return r.Load(upload)
+			return r.Load(budget.Storing, upload)
 		}
 		return b, err
 	}
@@ -205,7 +205,7 @@ func (r *Reader) enlarge(filled, n int) (size int, err error) {
 	if r.Trusted {
 		wanted = r.memoryFor(n) - filled
 	}
-	if err := r.Await(wanted); err != nil {
+	if err := r.awaitFor(budget.Holding, wanted, nil); err != nil {
 		return 0, err
 	}
 	r.Hold(size - filled)
@@ -213,30 +213,30 @@ func (r *Reader) enlarge(filled, n int) (size int, err error) {
 }
 
 // Await reserves n more bytes for the message. The error is a *budget.Shortage, or that of Arm.
-func (r *Reader) Await(n int) error { return r.awaitFor(n, nil) }
+func (r *Reader) Await(p budget.Purpose, n int) error { return r.awaitFor(p, n, nil) }
 
-func (r *Reader) awaitFor(n int, loading *Upload) error {
+func (r *Reader) awaitFor(p budget.Purpose, n int, loading *Upload) error {
 	reserved := r.Memory.Account.TryReserve(n)
 	if reserved {
-		return r.reserveFor(n, loading) // at most for the garbage collector
+		return r.reserveFor(p, n, loading) // at most for the garbage collector
 	}
 	if err := r.Arm(true); err != nil { // earlier messages must not wait too
 		return err
 	}
-	shortage := r.reserveFor(n, loading)
+	shortage := r.reserveFor(p, n, loading)
 	r.started = true
 	return cmp.Or(r.Arm(true), shortage) // the wait is no part of the time that the peer has
 }
 
-func (r *Reader) reserveFor(n int, loading *Upload) error {
+func (r *Reader) reserveFor(p budget.Purpose, n int, loading *Upload) error {
 	describe := r.Claim
 	switch {
 	case !r.Trusted:
 		return r.Memory.Account.AwaitWithinLimit(n)
 	case describe == nil:
-		return r.Memory.Account.Await(n)
+		return r.Memory.Account.AwaitAs(p, n, nil)
 	}
-	return r.Memory.Account.AwaitFor(n, func() claim.Claim { return describe(loading) })
+	return r.Memory.Account.AwaitAs(p, n, func() claim.Claim { return describe(loading) })
 }
 
 // memoryFor returns the reservation for a value of n bytes. The log or the records get a copy.

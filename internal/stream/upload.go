@@ -106,9 +106,9 @@ func fileShortage(err error) error {
 }
 
 // Load moves a value into the memory of the message, and releases its file. The errors are those of Await.
-func (r *Reader) Load(u *Upload) ([]byte, error) {
+func (r *Reader) Load(p budget.Purpose, u *Upload) ([]byte, error) {
 	defer u.Release()
-	if err := r.awaitFor(r.memoryFor(u.Size), u); err != nil {
+	if err := r.awaitFor(p, r.memoryFor(u.Size), u); err != nil {
 		return nil, r.skipRest(0, err)
 	}
 	r.Hold(u.Size)

@@ -33,8 +33,9 @@ func (c *Caller) doStaged(ctx context.Context, o op.Write, opts Options) op.Resu
 		return op.Fail(err)
 	}
 	own := origin.With(ctx, nil) // pieces overtake nothing
+	keys := keysOfPieces(pieces) // so their values are garbage once they are stored
 	if err := c.storePieces(own, pieces); err != nil {
-		c.removePieces(own, pieces)
+		c.removePieces(own, keys)
 		if err.Is(op.ErrUnknownOutcome) { // pieces alone have no effect
 			err = op.Unavailable("%v", err)
 		}
@@ -42,7 +43,7 @@ func (c *Caller) doStaged(ctx context.Context, o op.Write, opts Options) op.Resu
 	}
 	outer := c.do(ctx, last, opts)
 	if origin.Refused(outer.Err) {
-		c.removePieces(own, pieces)
+		c.removePieces(own, keys)
 	}
 	if outer.Err != nil {
 		return outer
@@ -70,14 +71,18 @@ func (c *Caller) storePieces(ctx context.Context, pieces []op.Attach) *op.Error 
 	return failed.Load()
 }
 
+func keysOfPieces(pieces []op.Attach) [][]byte {
+	keys := make([][]byte, len(pieces))
+	for i := range pieces {
+		keys[i] = pieces[i].Key
+	}
+	return keys
+}
+
 // removePieces frees their memory. If that fails, they expire.
-func (c *Caller) removePieces(ctx context.Context, pieces []op.Attach) {
-	for some := range slices.Chunk(pieces, op.MaxKeys) {
-		var o op.MDelete
-		for _, piece := range some {
-			o.Keys = append(o.Keys, piece.Key)
-		}
-		c.do(ctx, o, Options{})
+func (c *Caller) removePieces(ctx context.Context, keys [][]byte) {
+	for some := range slices.Chunk(keys, op.MaxKeys) {
+		c.do(ctx, op.MDelete{Keys: some}, Options{})
 	}
 }
 

@@ -208,6 +208,25 @@ type localAnswer struct {
 
 	mu   sync.Mutex
 	left bool // nobody waits any more
+	held int  // bytes that hold has granted
+}
+
+// Reserve lets the replica ask before it loads the values.
+func (l *localAnswer) Reserve(bytes int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.left && l.reserveLocked(bytes)
+}
+
+func (l *localAnswer) reserveLocked(bytes int) bool {
+	if l.hold == nil || bytes <= l.held {
+		return true
+	}
+	granted := l.hold(bytes - l.held)
+	if granted {
+		l.held = bytes
+	}
+	return granted
 }
 
 func (l *localAnswer) Reply(res op.Result) {
@@ -217,7 +236,8 @@ func (l *localAnswer) Reply(res op.Result) {
 		return
 	}
 	size := res.Payload()
-	if l.hold != nil && !l.hold(size) {
+	reserved := res.Err != nil || l.reserveLocked(size)
+	if !reserved {
 		res, size = op.Fail(&op.Error{Kind: op.KindOutOfMemory, Message: "there is no memory for the answer"}), 0
 	}
 	size += 64 * (1 + len(res.Items)) // an estimate: growing step by step would copy large answers several times

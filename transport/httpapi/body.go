@@ -49,7 +49,7 @@ func (c *call) takeBody() *problem {
 	c.body = body
 	copies := (bodyCopies - 1) * len(body)
 	if copies > budget.Allowance {
-		err := c.client.account.AwaitFor(copies, func() claim.Claim { return c.claimOf(body) })
+		err := c.client.account.AwaitAs(budget.Storing, copies, func() claim.Claim { return c.claimOf(body) })
 		if err != nil {
 			return c.bodyProblem(err)
 		}

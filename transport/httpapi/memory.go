@@ -30,7 +30,7 @@ func (c *call) hold(n int) bool {
 func (c *call) holdAnswer(size int) {
 	c.size = size
 	c.client.held.Set(size)
-	c.client.account.SetReading(false)
+	c.client.account.SetPurpose(budget.Holding)
 	c.client.account.EndRequest()
 }
 
@@ -41,7 +41,7 @@ const answerCopies = 3
 // there is too little, the call waits, and reads again.
 func (c *call) read(o op.Read) op.Result {
 	account := c.client.account
-	account.SetReading(true)
+	account.SetPurpose(budget.Reading)
 	lacking := 0
 	opts := c.reads
 	opts.Hold = func(n int) bool {

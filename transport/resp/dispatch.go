@@ -66,18 +66,14 @@ func (c *conn) awaitRoom() {
 }
 
 // reserveArguments reserves what the batch or the transaction is going to charge for a command.
-func (c *conn) reserveArguments() error {
+func (c *conn) reserveArguments(p budget.Purpose) error {
 	size := c.input.Size
-	switch {
-	case wire.IsLong(size): // its copy counts among the records
+	if wire.IsLong(size) { // its copy counts among the records
 		c.pipeline.Flush()
 		c.session.Account.Keep()
 		c.input.Begin()
-		return c.input.Await(size)
-	case size > budget.Allowance:
-		return c.input.Await(size)
 	}
-	return nil
+	return c.input.Await(p, size)
 }
 
 // lookUp answers the reads that come next, and returns how many.

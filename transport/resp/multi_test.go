@@ -124,7 +124,7 @@ func TestATransactionReadsAtOneInstant(t *testing.T) {
 	node.remote = true
 	changed := false
 	node.bend = func(req op.Request, _ op.Result) *op.Error {
-		if o, reads := req.Op.(op.Get); reads && string(o.Key) == a && !changed {
+		if o, reads := req.Op.(op.InspectHead); reads && string(o.Key) == a && !changed {
 			changed = true
 			for _, key := range []string{a, b} {
 				node.Do(op.Request{Op: op.Set{Key: []byte(key), Value: []byte("1")}})

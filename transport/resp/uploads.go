@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
@@ -26,8 +27,8 @@ func (c *conn) readCommand() ([][]byte, error) {
 	if len(c.input.Uploads) > 0 {
 		err = c.loadUploads(c.server.catalog.Find(args[0]), queued)
 	}
-	if err == nil {
-		err = c.reserveArguments()
+	if err == nil && c.input.Size > budget.Allowance {
+		err = c.reserveArguments(c.purposeOf(c.server.catalog.Find(args[0])))
 	}
 	c.input.complete = nil
 	return args, err
@@ -44,13 +45,27 @@ func (c *conn) loadUploads(cmd *command.Spec, queued int) error {
 	case c.session.InMulti() && cmd.Has(command.RunsQueue):
 		return c.loadQueue()
 	}
-	_, err := c.input.LoadUploads(queued)
+	_, err := c.input.LoadUploads(c.purposeOf(cmd), queued)
 	return err
+}
+
+// purposeOf returns what a complete command needs the memory of its arguments for. cmd may be nil. The executor runs long commands and
+// transactions, and reserves for their commits itself.
+func (c *conn) purposeOf(cmd *command.Spec) budget.Purpose {
+	switch {
+	case cmd == nil, c.session.InMulti():
+		return budget.Computing
+	case cmd.Has(command.ReadOnly):
+		return budget.Reading
+	case cmd.Has(command.DenyOOM) && (!wire.IsLong(c.input.Size) || c.input.HasLongValues()):
+		return budget.Storing
+	}
+	return budget.Computing
 }
 
 // loadQueue ends the transaction if it fails, as EXEC does.
 func (c *conn) loadQueue() error {
-	added, err := c.input.LoadUploads(0)
+	added, err := c.input.LoadUploads(budget.Computing, 0)
 	if err != nil {
 		c.session.Discard()
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
 	"github.com/ringraft/ringraft/transport/resp/internal/pipeline"
@@ -46,11 +47,12 @@ const (
 func MGet(c *Client, q command.Request, r *wire.Reply) error {
 	m := manyRead{client: c, keys: q.Args, values: true}
 	return m.serve(q, r, func(round *readRound) {
-		r.Fits(min(round.bytes+len(round.items)*wire.HeadSize/2, max(r.Most-len(r.B), 0))) // reserve the memory once, instead of in steps
+		m.memory.Set(len(round.items) * (wire.ArgCost + itemCost)) // the values pass to the reply
+		r.Expect(min(round.bytes+len(round.items)*wire.HeadSize/2, max(r.Most-len(r.B), 0)))
 		r.Array(len(round.items))
 		for _, it := range round.items {
-			r.Record(it.Value, it.Found)
-			it.Value = nil // the reply has a copy
+			r.LastingRecord(it.Value, it.Found)
+			it.Value = nil
 		}
 	})
 }
@@ -172,29 +174,19 @@ func (m *manyRead) promisesInstant() bool {
 	return !s.OrderByKey && s.Options.Level >= op.Linearizable && len(m.keys) > 1 && len(m.keys) <= most
 }
 
-// beginsWithSizes reports whether the values would need a second round trip anyway.
+// beginsWithSizes reports whether some values come from other nodes. Their memory must be reserved before they arrive.
 func (m *manyRead) beginsWithSizes() bool {
 	cfg := &m.client.server.cfg
 	placed := cfg.Cluster.Map()
 	if !m.values || !compat.At(placed.FeatureLevel).RemoteGroups {
 		return false
 	}
-	groups := make([]uint64, 0, 2*partsTogether)
-	remote := 0
-	for _, key := range m.keys {
-		group := placed.GroupOf(placed.SlotOf(key))
-		if slices.Contains(groups, group) {
-			continue
-		}
-		groups = append(groups, group)
-		if cfg.Replicas.Applied(group) == 0 {
-			remote++
-		}
-		if len(groups) == len(placed.Groups) {
-			break
-		}
+	isRemote := func(key []byte) bool { return cfg.Replicas.Applied(placed.GroupOf(placed.SlotOf(key))) == 0 }
+	lacksGroup := func(g placement.Group) bool { return cfg.Replicas.Applied(g.ID) == 0 }
+	if len(m.keys) > len(placed.Groups) && !slices.ContainsFunc(placed.Groups, lacksGroup) {
+		return false
 	}
-	return remote > partsTogether || remote > 0 && len(groups) > 1 && m.promisesInstant()
+	return len(m.keys) > 1 && slices.ContainsFunc(m.keys, isRemote)
 }
 
 // validate reports whether a round shows one instant. earlier has the versions of the round before, or is nil.
@@ -226,14 +218,17 @@ func (m *manyRead) read(ctx context.Context) (*readRound, error) {
 	return m.readVersions(ctx, m.keys)
 }
 
-// readValues reserves the memory of large values before this node's replicas copy them: for the results, and for the reply.
+// readValues reserves the memory of large values before they are loaded: at once if their size is known, and otherwise part by part.
 func (m *manyRead) readValues(ctx context.Context, keys [][]byte, memory *budget.Part) (*readRound, error) {
+	if m.valueBytes > budget.Allowance {
+		return m.readMeasured(ctx, keys, memory)
+	}
 	account := m.client.session.Account
 	opts := m.client.session.Options
 	var copied atomic.Int64
 	opts.Hold = func(n int) bool {
-		wanted := 2 * copied.Add(int64(n))
-		return wanted <= budget.Allowance || account.TryReserve(int(wanted))
+		wanted := memoryOfValues(int(copied.Add(int64(n))))
+		return wanted <= budget.Allowance || account.TryReserve(wanted)
 	}
 	round, err := m.readParts(ctx, keys, opts, memory)
 	if err != errLacksMemory {
@@ -246,14 +241,26 @@ func (m *manyRead) readValues(ctx context.Context, keys [][]byte, memory *budget
 			return nil, err
 		}
 	}
+	return m.readMeasured(ctx, keys, memory)
+}
+
+// readMeasured is readValues once valueBytes is known.
+func (m *manyRead) readMeasured(ctx context.Context, keys [][]byte, memory *budget.Part) (*readRound, error) {
 	if m.valueBytes > m.client.server.cfg.MaxAnswer { // only long values may be that large
 		return nil, errNeedsExecutor
 	}
-	if err := account.Await(2 * m.valueBytes); err != nil {
+	err := m.client.session.Account.Await(memoryOfValues(m.valueBytes))
+	switch {
+	case budget.IsFinal(err): // the executor needs each value only once, and can pass a long one through a file
+		return nil, errNeedsExecutor
+	case err != nil:
 		return nil, wire.NoMemory(err)
 	}
 	return m.readParts(ctx, keys, m.client.session.Options, memory)
 }
+
+// memoryOfValues returns what values of so many bytes need until they are sent. Short ones are copied from their results into the reply.
+func memoryOfValues(bytes int) int { return bytes + min(bytes, op.MaxPayload) }
 
 func (m *manyRead) readParts(ctx context.Context, keys [][]byte, opts caller.Options, memory *budget.Part) (*readRound, error) {
 	c := m.client

@@ -64,6 +64,8 @@ func (p *Pipeline) runHandler(u *unit, r *wire.Reply) (err error) {
 		if p.session.Account.Held() > 2*budget.Allowance {
 			p.replies.writer.Signal() // it may need the memory of earlier replies
 		}
+		outer := p.session.Account.SetPurpose(budget.Computing)
+		defer p.session.Account.SetPurpose(outer)
 		run()
 		return err
 	}

@@ -19,23 +19,20 @@ import (
 // account would have held. job is nil for a read outside the executor.
 func (p *Pipeline) withMemory(job *exec.Job, attempt func() (needed int64)) error {
 	account := p.session.Account
-	wasReading := account.SetReading(job == nil || job.ReadOnly)
-	defer account.SetReading(wasReading)
+	purpose := budget.Computing
+	if job == nil || job.ReadOnly {
+		purpose = budget.Reading
+	}
+	outer := account.SetPurpose(purpose)
+	defer account.SetPurpose(outer)
 	needed := attempt()
 	if needed == 0 {
 		return nil
 	}
 	deadline := time.Now().Add(budget.MaxWait)
-	describe := claimOf(p.running)
 	extra := int64(2 * budget.Allowance)
 	for needed > 0 && time.Now().Before(deadline) {
-		err := p.awaitMemory(int(needed+extra-account.Held()), describe)
-		shortage, refused := errors.AsType[*budget.Shortage](err)
-		if refused && shortage.Final && shortage.Refusal == nil && shortage.Wanted-shortage.Limit < extra {
-			left := extra - (shortage.Wanted - shortage.Limit)
-			err = p.awaitMemory(int(needed+left/2-account.Held()), describe)
-		}
-		if err != nil {
+		if err := p.awaitGrowth(purpose, needed, extra); err != nil {
 			return err
 		}
 		before := needed
@@ -49,6 +46,29 @@ func (p *Pipeline) withMemory(job *exec.Job, attempt func() (needed int64)) erro
 		return &budget.Shortage{Wanted: needed}
 	}
 	return nil
+}
+
+// awaitGrowth waits until the account may hold the needed bytes, and up to so many extra ones. Those are a guess, so only a small part of
+// them may cost keys.
+func (p *Pipeline) awaitGrowth(purpose budget.Purpose, needed, extra int64) error {
+	err := p.awaitUpTo(budget.Reading, needed, extra)
+	if purpose == budget.Reading || !budget.IsFinal(err) {
+		return err
+	}
+	return p.awaitUpTo(purpose, needed, extra/4)
+}
+
+// awaitUpTo takes fewer extra bytes if the node can never have them all.
+func (p *Pipeline) awaitUpTo(purpose budget.Purpose, needed, extra int64) error {
+	account := p.session.Account
+	describe := claimOf(p.running)
+	err := p.awaitMemory(purpose, int(needed+extra-account.Held()), describe)
+	shortage, refused := errors.AsType[*budget.Shortage](err)
+	if refused && shortage.Final && shortage.Refusal == nil && shortage.Wanted-shortage.Limit < extra {
+		left := extra - (shortage.Wanted - shortage.Limit)
+		err = p.awaitMemory(purpose, int(needed+left/2-account.Held()), describe)
+	}
+	return err
 }
 
 // claimOf returns a function that describes a unit, which may be nil.
@@ -67,8 +87,8 @@ func claimOf(u *unit) func() claim.Claim {
 	}
 }
 
-func (p *Pipeline) awaitMemory(n int, describe func() claim.Claim) (err error) {
-	p.Block(func() { err = p.session.Account.AwaitFor(n, describe) })
+func (p *Pipeline) awaitMemory(purpose budget.Purpose, n int, describe func() claim.Claim) (err error) {
+	p.Block(func() { err = p.session.Account.AwaitAs(purpose, n, describe) })
 	return err
 }
 
@@ -91,9 +111,7 @@ func (c *call) postpone(res *op.Result) bool {
 
 // awaitReplyMemory waits for the memory of a postponed read. Otherwise it refuses the read.
 func (p *Pipeline) awaitReplyMemory(u *unit) {
-	p.session.Account.SetReading(true)
-	defer p.session.Account.SetReading(false)
-	if err := p.awaitMemory(int(u.lacks), claimOf(u)); err != nil {
+	if err := p.awaitMemory(budget.Reading, int(u.lacks), nil); err != nil {
 		p.refuse(u, wire.Error(wire.NoMemory(err)))
 	}
 }

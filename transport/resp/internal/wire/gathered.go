@@ -128,10 +128,11 @@ func (r *Reply) Elements(l *Gathered) {
 		r.Over = true
 		r.shortage = l.shortage
 		r.diskFailure = l.diskFailure
-	case l.file != nil && len(r.spooled) >= maxSpooled:
+	case l.file != nil && r.files >= maxSpooled:
 		r.Over = true
 	case l.file != nil:
 		r.spooled = append(r.spooled, spooledValue{at: len(r.B), size: l.size, file: l.file, parts: l.parts})
+		r.files++
 		l.file = nil
 	case r.Fits(len(l.B)):
 		r.B = append(r.B, l.B...)

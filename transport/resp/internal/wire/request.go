@@ -60,6 +60,9 @@ type Reader struct {
 	shortage error // of memory for an argument
 }
 
+// HasLongValues reports whether the present command has one.
+func (r *Reader) HasLongValues() bool { return r.long > 0 }
+
 // Wait waits for the first bytes of the next command. It returns errors of the stream.
 func (r *Reader) Wait() error {
 	r.Begin()
@@ -101,6 +104,7 @@ func (r *Reader) Accept(args [][]byte, size int) {
 	r.Begin()
 	r.Keep()
 	r.Skip(size)
+	r.long = 0
 	r.Size = len(args) * ArgCost
 	for _, arg := range args {
 		r.Size += len(arg)
@@ -200,7 +204,7 @@ func (r *Reader) count(n int) error {
 	case r.long > MaxLongValues:
 		return breach("invalid bulk length: the limit is %d bytes for the long values of a command", MaxLongValues)
 	case r.shortage == nil && n <= stream.BlockSize && r.Size/budget.Allowance > before/budget.Allowance:
-		return r.noteShortage(r.Await(2 * budget.Allowance)) // Take reserves only for longer arguments
+		return r.noteShortage(r.Await(budget.Computing, 2*budget.Allowance)) // Take reserves only for longer arguments
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -21,10 +20,10 @@ type spooledValue struct {
 	at   int // its position there
 	size int
 	file *os.File
+	text []byte // in place of a file, see apart.go
 
-	// Of a list, see NextPart.
-	parts []int
-	read  int
+	read  int   // bytes
+	parts []int // of a list, see NextPart
 }
 
 // spool appends a long string through a file, unless it belongs into memory. fill copies its bytes from a position on.
@@ -53,6 +52,7 @@ func (r *Reply) spool(size int, fill func(at int, into []byte)) (handled bool) {
 	}
 	r.head('$', int64(size))
 	r.long += size
+	r.files++
 	r.spooled = append(r.spooled, spooledValue{at: len(r.B), size: size, file: file})
 	r.B = append(r.B, "\r\n"...)
 	return true
@@ -65,11 +65,21 @@ func (r *Reply) Spools() bool { return len(r.spooled) > 0 }
 func (r *Reply) Truncate(n int) {
 	r.B = r.B[:n]
 	for last := len(r.spooled) - 1; last >= 0 && r.spooled[last].at > n; last-- {
-		_ = r.spooled[last].file.Close() // nobody needs its bytes
-		if r.spooled[last].parts == nil {
-			r.long -= r.spooled[last].size
-		}
+		r.drop(&r.spooled[last])
 		r.spooled = r.spooled[:last]
+	}
+}
+
+func (r *Reply) drop(v *spooledValue) {
+	if v.file == nil {
+		r.apart -= v.size
+		v.text = nil
+		return
+	}
+	_ = v.file.Close() // nobody needs its bytes
+	r.files--
+	if v.parts == nil {
+		r.long -= v.size
 	}
 }
 
@@ -80,12 +90,14 @@ func (r *Reply) Release() {
 	*r = Reply{Proto: r.Proto, Most: r.Most, Memory: r.Memory, MaySpool: r.MaySpool, MaySpoolLists: r.MaySpoolLists}
 }
 
-// SpooledReply is a whole reply with values in files. It must be closed.
+// SpooledReply is a whole reply with values outside its text. It is read once, and must be closed.
 type SpooledReply struct {
-	io.Reader
 	Size   int // bytes
 	Memory int // what it counts as, in bytes. That bounds the number of files
-	values []spooledValue
+
+	text   []byte
+	at     int            // of the next byte in text
+	values []spooledValue // that were not read to their end
 }
 
 // TakeSpooled returns the reply that begins at a position of B, or nil if B has all of it. No earlier reply may lack a value.
@@ -93,16 +105,59 @@ func (r *Reply) TakeSpooled(from int) *SpooledReply {
 	if !r.Spools() {
 		return nil
 	}
-	s := &SpooledReply{Size: len(r.B) - from, Memory: cap(r.B) + spoolWindow, values: r.spooled}
-	var parts []io.Reader
-	for _, v := range r.spooled {
-		parts = append(parts, bytes.NewReader(r.B[from:v.at]), io.NewSectionReader(v.file, 0, int64(v.size)))
-		s.Size += v.size
-		from = v.at
+	s := &SpooledReply{Size: len(r.B) - from, Memory: cap(r.B) + r.apartMemory(), text: r.B, at: from, values: r.spooled}
+	if r.files > 0 {
+		s.Memory += spoolWindow
 	}
-	s.Reader = io.MultiReader(append(parts, bytes.NewReader(r.B[from:]))...)
+	for _, v := range r.spooled {
+		s.Size += v.size
+	}
 	r.spooled = nil
+	r.files = 0
+	r.apart = 0
 	return s
+}
+
+// Read frees each value once it has returned all of it.
+func (s *SpooledReply) Read(into []byte) (n int, err error) {
+	end := len(s.text)
+	if len(s.values) > 0 {
+		end = s.values[0].at
+	}
+	switch {
+	case s.at < end:
+		n = copy(into, s.text[s.at:end])
+		s.at += n
+		return n, nil
+	case len(s.values) == 0:
+		return 0, io.EOF
+	}
+	v := &s.values[0]
+	n, err = v.readNext(into)
+	if v.read == v.size {
+		err = v.close()
+		s.values = s.values[1:]
+	}
+	return n, err
+}
+
+func (v *spooledValue) readNext(into []byte) (n int, err error) {
+	into = into[:min(len(into), v.size-v.read)]
+	if v.file == nil {
+		n = copy(into, v.text[v.read:])
+	} else {
+		n, err = v.file.ReadAt(into, int64(v.read))
+	}
+	v.read += n
+	return n, err
+}
+
+func (v *spooledValue) close() error {
+	v.text = nil
+	if v.file == nil {
+		return nil
+	}
+	return v.file.Close()
 }
 
 // Close frees the files. s may be nil.
@@ -110,8 +165,9 @@ func (s *SpooledReply) Close() (err error) {
 	if s == nil {
 		return nil
 	}
-	for _, v := range s.values {
-		err = errors.Join(err, v.file.Close())
+	for i := range s.values {
+		err = errors.Join(err, s.values[i].close())
 	}
+	s.values = nil
 	return err
 }

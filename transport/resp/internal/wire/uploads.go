@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/internal/stream"
 )
@@ -41,10 +42,10 @@ func (r *Reader) take(n, index int) ([]byte, error) {
 }
 
 // LoadUploads completes the commands of the uploads from the given one on. It returns how many bytes that has added.
-func (r *Reader) LoadUploads(first int) (added int, err error) {
+func (r *Reader) LoadUploads(p budget.Purpose, first int) (added int, err error) {
 	defer r.ReleaseUploads(first)
 	for _, u := range r.Uploads[first:] {
-		b, err := r.Load(u.file)
+		b, err := r.Load(p, u.file)
 		if err != nil {
 			return 0, err
 		}
