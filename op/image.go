@@ -24,7 +24,7 @@ type image struct {
 
 // ImageOf returns the encoded image of the record at key, for a [Replace].
 func ImageOf(v View, key []byte, rec Record) []byte {
-	im := readImage(v, key, decompressed(v, rec))
+	im := readImage(v, key, load(v, rec))
 	return im.encode(key)
 }
 

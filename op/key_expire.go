@@ -68,6 +68,12 @@ func (o Expire) apply(s Records) Result {
 	return Result{Found: true, Version: version, TTL: o.TTL}
 }
 
+// grows spares a transaction its rehearsal. That counts the whole record, because the write may not evict it.
+func (o Expire) grows(s State) (int64, bool) {
+	head, _ := s.Peek(o.Key)
+	return s.Cost(len(o.Key), len(head.Value)), o.Cond.Kind == CondNone && !head.Sticky && !head.Lock && !head.EndsWithFields()
+}
+
 // storeRoot replaces a root by one of the same size, so it needs no room.
 func (o Expire) storeRoot(s State, root Record) Result {
 	var version uint64

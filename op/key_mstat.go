@@ -15,10 +15,10 @@ func (r *reader) mstat() Op              { return MStat{Keys: r.keys()} }
 func (o MStat) Read(v View) Result {
 	res := Result{Items: make([]Item, len(o.Keys))}
 	for i, key := range o.Keys {
-		rec, found := lookupStored(v, key)
+		rec, found := headOf(v, key)
 		res.Items[i] = Item{Key: key, Found: found, Version: rec.Version, TTL: untilDeadline(rec.OwnDeadline(), v.Now())}
 		if rec.isCollection() {
-			res.Items[i].Value = rec.Value[:1]
+			res.Items[i].Value = typeByte(rec)
 		} else {
 			res.Number += int64(rec.Length())
 		}

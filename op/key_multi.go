@@ -14,25 +14,45 @@ func (o MGet) Check(l Limits) *Error    { return checkKeys(o.Keys, l) }
 func (o MGet) AppendTo(b []byte) []byte { return appendKeys(b, o.Keys) }
 func (r *reader) mget() Op              { return MGet{Keys: r.keys()} }
 
+// Read looks at all heads before it decodes any value.
 func (o MGet) Read(v View) Result {
 	items := make([]Item, len(o.Keys))
+	var unloaded []headOfItem
 	size := 0
 	for i, key := range o.Keys {
-		rec, found := lookupStored(v, key)
-		if rec.isCollection() { // it has no value
-			rec, found = Record{}, false
+		head, found := headOf(v, key)
+		if head.isCollection() { // it has no value
+			head, found = Record{}, false
 		}
-		size += len(key) + rec.Length()
+		size += len(key) + head.Length()
 		if size > MaxPayload && len(o.Keys) > 1 {
 			return Fail(Invalid("keys", "their values exceed the %d bytes of one answer; ask for fewer keys", MaxPayload))
 		}
-		rec, err := flattened(v, key, rec)
+		if head.Tree && head.Length() > MaxValueLimit {
+			return Fail(errLongPart(head.Length()))
+		}
+		if head.Compressed || head.Tree {
+			unloaded = append(unloaded, headOfItem{head, i})
+		}
+		items[i] = newItem(key, head, found, v.Now())
+	}
+	if err := reserveAnswer(v, size); err != nil {
+		return Fail(err)
+	}
+	for _, u := range unloaded {
+		rec, err := flattened(v, o.Keys[u.position], u.head)
 		if err != nil {
 			return Fail(err)
 		}
-		items[i] = newItem(key, rec, found, v.Now())
+		items[u.position].Value = rec.Value
 	}
 	return Result{Items: items}
+}
+
+// headOfItem is a record whose stored form is not its value.
+type headOfItem struct {
+	head     Record
+	position int
 }
 
 // newItem is the part of a result that tells what stands at key.

@@ -32,7 +32,7 @@ func (r *reader) claimLoads() Op {
 func (o ClaimLoads) look(v View) (res Result, free []int) {
 	res.Items = make([]Item, len(o.Loads))
 	for i, l := range o.Loads {
-		rec, found := lookupStored(v, l.Key)
+		rec, found := headOf(v, l.Key)
 		lease := leaseOf(v, l.Key)
 		switch {
 		case rec.isCollection():

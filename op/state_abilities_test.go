@@ -29,7 +29,7 @@ func TestPartialStateKeepsItsSwitchesAndHash(t *testing.T) {
 		"a view":              {bareView{}, compat.Switches{Corrected: true, LikeRedis: true}, XXHash},
 		"no optional methods": {bareState{}, compat.Switches{}, XXHash},
 		"some of them":        {compactState{}, compat.Switches{Corrected: true, Compact: true}, RedisHash},
-		"in a rehearsal":      {newOverlay(compactState{}), compat.Switches{Corrected: true, Compact: true}, RedisHash},
+		"in a rehearsal":      {newTrialOverlay(compactState{}), compat.Switches{Corrected: true, Compact: true}, RedisHash},
 	} {
 		if got := switchesOf(want.state); got != want.switches {
 			t.Errorf("%s: switches %+v, want %+v", name, got, want.switches)

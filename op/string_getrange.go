@@ -42,11 +42,16 @@ func (o GetRange) Within(length int) (from, to int) {
 func (o GetRange) Read(v View) Result { return o.read(v) }
 
 func (o GetRange) read(v recordReader) Result {
-	rec, found := v.Lookup(o.Key)
+	rec, found := headOf(v, o.Key)
 	from, to := o.Within(rec.Length())
+	if rec.IsPagedString() && to-from > MaxValueLimit {
+		return Fail(errLongPart(to - from))
+	}
+	if err := reserveAnswer(v, to-from); err != nil {
+		return Fail(err)
+	}
 	if !rec.IsPagedString() {
-		rec.Value = rec.Value[from:to:to]
-		return Get{}.Answer(rec, found, v.Now())
+		return Get{}.Answer(loadPart(v, rec, from, to), found, v.Now())
 	}
 	part, err := pagedPart(v, o.Key, rec, from, to)
 	if err != nil {

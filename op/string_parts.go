@@ -7,7 +7,7 @@ import "github.com/ringraft/ringraft/collection"
 // RecordsInParts are such records. Their Lookup must assemble a string, so operations avoid it where they can.
 type RecordsInParts interface {
 	Records
-	// Outlines returns the same records, for operations that do not look at values. The value of a string in parts may be missing.
+	// Outlines returns the same records, for operations that do not look at values. A record may be only a head, see [Record.Head].
 	Outlines() Records
 	// Length returns that of the value at key, in bytes.
 	Length(key []byte) int
@@ -65,19 +65,19 @@ func (o Element) onBits(r RecordsInParts) (res Result, done bool) {
 }
 
 func (o GetRange) onParts(r RecordsInParts) Result {
-	res := o.read(r.Outlines())
-	if text, inParts := r.Parts(o.Key, 0); inParts {
-		from, to := o.Within(text.Len())
-		res.Value = copyPart(text, from, to)
+	text, inParts := r.Parts(o.Key, 0)
+	if !inParts {
+		return o.read(r)
 	}
+	res := o.read(r.Outlines())
+	from, to := o.Within(text.Len())
+	res.Value = copyPart(text, from, to)
 	return res
 }
 
 func (o Stat) onParts(r RecordsInParts) Result {
 	res := o.read(r.Outlines())
-	if text, inParts := r.Parts(o.Key, 0); inParts {
-		res.Number = int64(text.Len())
-	}
+	res.Number = int64(r.Length(o.Key))
 	return res
 }
 

@@ -103,6 +103,23 @@ func (r *reader) attempt() Attempt {
 	return Attempt{ID: r.bytes("id"), Number: r.uint("number"), Home: r.slot("home"), Deadline: r.int("deadline")}
 }
 
+// appendOfPart appends the attempt, or [attempt] for a lean part.
+func (a Attempt) appendOfPart(b []byte, lean bool) []byte {
+	if lean {
+		b = appendArray(b, 1)
+	}
+	return a.appendTo(b)
+}
+
+func (r *reader) attemptOfPart() (a Attempt, lean bool) {
+	const arrayOfOne = 0x91
+	lean = len(r.b) > 0 && r.b[0] == arrayOfOne
+	if lean {
+		r.tuple("attempt", 1)
+	}
+	return r.attempt(), lean
+}
+
 func (r *reader) slot(field string) uint16 {
 	slot := r.uint(field)
 	if slot >= Slots {

@@ -132,7 +132,7 @@ func (o Decide) rehearse(s State) *Error {
 	if quiet(o.Compares) && succeed(s, o.Ops, decisionRoom) {
 		return nil
 	}
-	rehearsal := newOverlay(s)
+	rehearsal := newTrialOverlay(s)
 	rehearsal.grown = decisionRoom
 	rehearsed, err := rehearse(rehearsal, o.Ops)
 	if err == nil && o.Payload+int64((&Result{Results: rehearsed}).Payload()) > MaxPayload {

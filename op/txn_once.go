@@ -119,7 +119,7 @@ func (o Once) rehearse(s State, branch []Op) (Set, *Error) {
 	if err := withinQuotas(s, branch); err != nil {
 		return Set{}, err
 	}
-	results, err := rehearse(newOverlay(s), branch)
+	results, err := rehearse(newTrialOverlay(s), branch)
 	if err != nil {
 		return Set{}, err
 	}
@@ -133,7 +133,7 @@ func (o Once) rehearse(s State, branch []Op) (Set, *Error) {
 		return Set{}, Invalid("txn", "the answer would have up to %d bytes; one that is kept for repeats has %d at most: read large values in a request of their own", size, most)
 	}
 	kept := Set{Key: o.Key, Value: make([]byte, size), TTL: o.TTL, Protect: !o.Rationed, Rationed: o.Rationed}
-	_, err = rehearse(newOverlay(s), append(slices.Clip(branch), kept))
+	_, err = rehearse(newTrialOverlay(s), append(slices.Clip(branch), kept))
 	return kept, err
 }
 

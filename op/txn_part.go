@@ -15,7 +15,7 @@ type Transactions interface {
 	NumLocked() int
 	// Part returns what is kept of an attempt that the group has a part in.
 	Part(a Attempt) (Part, bool)
-	// Prepare keeps a new part and locks its keys.
+	// Prepare keeps a copy of a new part and locks its keys. It makes the copy before it changes any record.
 	Prepare(p Part) *Error
 	// Finish does the effects of a part that is prepared, or drops them, and unlocks
 	// its keys. The items tell the versions of what was written. With forget, nothing is kept of the part.
@@ -31,6 +31,7 @@ type Transactions interface {
 type Part struct {
 	Attempt  Attempt
 	Finished bool
+	Lean     bool     // see [Prepare]. Its values count only once towards the limit
 	Keys     [][]byte // locked: compared, read or written
 	Effects  []Effect // on some of Keys
 	Answer   Result   // to whoever repeats the last request
@@ -40,6 +41,7 @@ type Part struct {
 type Effect struct {
 	Key     []byte
 	Removes bool
+	Amends  bool // the key keeps its value, and gets only the deadline and the protection of Record
 	Record  Record
 }
 
@@ -51,18 +53,24 @@ func (p Part) Writes(key []byte) bool {
 // maxEffects is how many keys and pages a transaction can name.
 const maxEffects = 1 << 21
 
-// AppendTo appends [attempt, finished, [key…], [[key, removes, value, deadline, protected]…], answer].
+// AppendTo appends [attempt, finished, [key…], [[key, removes, value, deadline, protected]…], answer]. The value of an
+// effect that amends is nil.
 func (p Part) AppendTo(b []byte) []byte {
 	size := bytesOf(p.Keys) + 3*len(p.Keys)
 	for i := range p.Effects {
 		size += len(p.Effects[i].Key) + len(p.Effects[i].Record.Value) + partCost/2
 	}
 	b = slices.Grow(b, size)
-	b = appendBool(p.Attempt.appendTo(appendArray(b, 5)), p.Finished)
+	b = appendBool(p.Attempt.appendOfPart(appendArray(b, 5), p.Lean), p.Finished)
 	b = appendArray(appendKeys(b, p.Keys), len(p.Effects))
 	for _, e := range p.Effects {
 		b = appendBool(appendBytes(appendArray(b, 5), e.Key), e.Removes)
-		b = appendInt(appendValue(b, e.Record.Value, e.Record.Compressed), e.Record.Deadline)
+		if e.Amends {
+			b = append(b, mpNil)
+		} else {
+			b = appendValue(b, e.Record.Value, e.Record.Compressed)
+		}
+		b = appendInt(b, e.Record.Deadline)
 		b = appendProtection(b, &e.Record)
 	}
 	return p.Answer.AppendTo(b)
@@ -72,20 +80,24 @@ func (p Part) AppendTo(b []byte) []byte {
 func DecodePart(b []byte) (Part, error) {
 	r := newReader(b)
 	r.tuple("part", 5)
-	p := Part{Attempt: r.attempt(), Finished: r.bool("finished"), Keys: r.keysUpTo(2 * maxTxnList)}
+	attempt, lean := r.attemptOfPart()
+	p := Part{Attempt: attempt, Lean: lean, Finished: r.bool("finished"), Keys: r.keysUpTo(2 * maxTxnList)}
 	const least = 8 // bytes of an effect
 	n := r.array("effects")
 	for p.Effects = slices.Grow(p.Effects, min(n, len(r.b)/least)); n > 0 && r.err == nil; n-- {
-		p.Effects = append(p.Effects, r.effect())
+		p.Effects = append(p.Effects, r.effect(lean))
 	}
 	p.Answer = r.result(true)
 	return p, r.done()
 }
 
-func (r *reader) effect() Effect {
+func (r *reader) effect(lean bool) Effect {
 	r.tuple("effect", 5)
 	e := Effect{Key: r.bytes("key"), Removes: r.bool("removes")}
-	e.Record.Value, e.Record.Compressed = r.value(e.Key)
+	e.Amends = lean && r.null()
+	if !e.Amends {
+		e.Record.Value, e.Record.Compressed = r.value(e.Key)
+	}
 	e.Record.Deadline = r.int("deadline")
 	protection := r.protection()
 	e.Record.Rationed, e.Record.Tree, e.Record.Lock = protection == protectRationed, protection == protectTree, protection == protectLock

@@ -18,7 +18,7 @@ type stateAbilities interface {
 	op.PageWriter
 	ability.Reader[op.Hash, op.GroupClock, op.Workspace]
 	ability.Writer
-	ability.Compression[op.Record]
+	ability.Heads[op.Record]
 	ability.Group[op.SetClock, op.Flush, op.NoteFlush, op.Write, op.Result, op.Overdraft, op.Error]
 	NameChange(namesKey, key, names []byte)
 }
@@ -29,7 +29,8 @@ type viewAbilities interface {
 	op.ScanGuide
 	fieldindex.View
 	ability.Reader[op.Hash, op.GroupClock, op.Workspace]
-	ability.Compression[op.Record]
+	ability.Heads[op.Record]
+	ability.Reserver
 	ability.GroupView[op.MeasureRule, op.Result]
 }
 

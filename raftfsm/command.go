@@ -1,8 +1,6 @@
 package raftfsm
 
 import (
-	"slices"
-
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -42,8 +40,16 @@ const maxValues = 64 << 10
 // own copies a value into this memory. Earlier values stay valid.
 func (v *values) own(value *[]byte) {
 	if n := moves(*value); n > 0 {
+		v.reserve(n)
 		*v = append(*v, *value...)
 		*value = (*v)[len(*v)-n : len(*v) : len(*v)]
+	}
+}
+
+// reserve makes room for n more bytes. It leaves the earlier values behind, so that each is freed as soon as nobody uses it.
+func (v *values) reserve(n int) {
+	if cap(*v)-len(*v) < n {
+		*v = make([]byte, 0, max(n, min(2*cap(*v), maxValues)))
 	}
 }
 
@@ -60,7 +66,7 @@ func (v *values) ownAll(res *op.Result) {
 	for i := range res.Items {
 		n += moves(res.Items[i].Value)
 	}
-	*v = slices.Grow(*v, n)
+	v.reserve(n)
 	v.own(&res.Value)
 	for i := range res.Items {
 		v.own(&res.Items[i].Value)

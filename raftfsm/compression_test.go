@@ -174,9 +174,12 @@ func TestALongValueIsDecodedOnceForManyReadsOfItsParts(t *testing.T) {
 	t.Parallel()
 	f := newFSM()
 	do(t, f, 1, compressedSet(nil, "k", 1<<20))
-	part := func() []byte { return f.Read(op.GetRange{Key: []byte("k"), Start: 0, End: 20_000}, 1, nil).Value }
+	decoded := func() *longValue {
+		f.Read(op.GetRange{Key: []byte("k"), Start: 0, End: 20_000}, 1, nil)
+		return f.state.records.lastLong.Load()
+	}
 	for range 10 { // a collection in between drops the value
-		if first, second := part(), part(); &first[0] == &second[0] {
+		if first, second := decoded(), decoded(); first != nil && first == second {
 			return
 		}
 	}

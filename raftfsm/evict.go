@@ -185,10 +185,14 @@ func (ev *evictor) selector() eviction.Selector {
 // The evictor is the selector's eviction.Keyspace.
 
 func (ev *evictor) Pinned(root lru.Ref) bool {
-	if ev.behavior().UnpinsFlushed() && ev.records.flushed.has(root.Key, &root.Item) {
+	if ev.txns.NumLocked() == 0 || ev.behavior().UnpinsFlushed() && ev.records.flushed.has(root.Key, &root.Item) {
 		return false
 	}
-	return ev.txns.Locked(root.Key)
+	if root.Kind == uint8(op.TreeKind) {
+		return ev.txns.Locked(root.Key)
+	}
+	amendment := ev.txns.AmendmentOf(ev.slotHash, root.Key)
+	return amendment != nil && amendment.Record.Deadline == 0 // the policy may spare it then
 }
 
 func (ev *evictor) Use(r lru.Ref) { ev.records.use(r.Slot, bytes.Clone(r.Key)) }

@@ -51,6 +51,8 @@ func (ev *evictor) expireNext() bool {
 	switch {
 	case neededByFinish(&next) && ev.txns.Locked(next.Key):
 		ev.records.prolong(next.Key)
+	case ev.txns.AmendmentOf(ev.slotHash, next.Key) != nil && !ev.records.flushed.has(next.Key, &next.Item):
+		ev.records.extendLife(&next)
 	case next.Kind == uint8(op.GhostKind):
 		ev.removePages(next)
 	default:
@@ -67,11 +69,23 @@ func neededByFinish(r *lru.Ref) bool {
 // prolong lets such a record that would end now live a moment longer. A transaction over several groups has locked it.
 func (rs *records) prolong(key []byte) {
 	if r := rs.ref(rs.slotHash.SlotOf(key), key); neededByFinish(&r) && past(r.Deadline, rs.time) {
-		rs.change(amended, &r, lru.Item{Deadline: rs.time + lockedLonger, Kind: r.Kind, Protected: r.Protected, Sticky: r.Sticky})
+		rs.extendLife(&r)
 	}
 }
 
-// lockedLonger is how much longer such a collection lives, in ms.
+// prolongAny is prolong for a record of any kind, unless it is flushed.
+func (rs *records) prolongAny(key []byte) {
+	r := rs.ref(rs.slotHash.SlotOf(key), key)
+	if past(r.Deadline, rs.time) && !rs.flushed.has(key, &r.Item) {
+		rs.extendLife(&r)
+	}
+}
+
+func (rs *records) extendLife(r *lru.Ref) {
+	rs.change(amended, r, lru.Item{Deadline: rs.time + lockedLonger, Kind: r.Kind, Protected: r.Protected, Sticky: r.Sticky, Compressed: r.Compressed})
+}
+
+// lockedLonger is how much longer such a record lives, in ms.
 const lockedLonger = 1000
 
 // sweepFlushed takes up to limit steps, and returns how many. Expired records do not wait for the end of the flush.

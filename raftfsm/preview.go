@@ -18,17 +18,14 @@ type preview struct {
 }
 
 func (p preview) Lookup(key []byte) (op.Record, bool) {
-	rec, found := p.LookupStored(key)
-	if rec.Compressed {
-		rec = p.Decompress(rec)
-	}
-	return rec, found
+	head, found := p.Peek(key)
+	return p.Load(head), found
 }
 
-func (p preview) LookupStored(key []byte) (op.Record, bool) {
+func (p preview) Peek(key []byte) (op.Record, bool) {
 	place, written := p.part.EffectOn(p.state.slotHash, key)
 	if !written {
-		return p.view.LookupStored(key)
+		return p.view.Peek(key)
 	}
 	rec := place.Effect.Record
 	if place.Effect.Removes || past(rec.Deadline, p.now) {
@@ -54,5 +51,5 @@ func (f *FSM) canPreview(part *txns.Record, key []byte) bool {
 		return false
 	}
 	place, _ := part.EffectOn(f.state.slotHash, key)
-	return place.Effect.Removes || !place.AfterRemoval
+	return place.Effect.Removes || !place.Uncertain
 }

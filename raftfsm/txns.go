@@ -57,12 +57,13 @@ func (s *state) Prepare(p op.Part) *op.Error {
 	if s.txns.NumParts() >= op.MaxParts && !s.txns.ForgetPart(s.time) {
 		return op.Unavailable("the group has %d parts of transactions, its limit", op.MaxParts)
 	}
+	part := txns.NewPart(p) // first, because a removal may move the values of its effects
 	for _, key := range p.Keys {
 		if s.settings.Corrected && s.records.ref(s.slotHash.SlotOf(key), key).Kind == uint8(op.TreeKind) {
 			s.records.live(key) // removes it if it has expired. Otherwise prolong would bring it back
 		}
 	}
-	return s.admit(txns.NewPart(p))
+	return s.admit(part)
 }
 
 // Finish does the effects of a part, for which there is room, or drops them. A limit
@@ -95,6 +96,11 @@ func (s *state) carryOut(p *op.Part) (items []op.Item) {
 			s.records.prolong(key)
 		}
 	}
+	for _, e := range p.Effects {
+		if e.Amends { // likewise
+			s.records.prolongAny(e.Key)
+		}
+	}
 	for i, e := range p.Effects {
 		s.warmAhead(p.Keys, i) // most parts have one effect for each key
 		it := op.Item{Key: e.Key}
@@ -104,6 +110,8 @@ func (s *state) carryOut(p *op.Part) (items []op.Item) {
 		switch {
 		case e.Removes:
 			it.Version, _ = s.Remove(e.Key)
+		case e.Amends:
+			it.Version = s.Amend(e.Key, e.Record.Deadline, e.Record.Protected)
 		case op.KindOf(e.Key) == op.NamesKind:
 			s.records.applyEventNames(e.Key, e.Record.Value, true)
 		default:

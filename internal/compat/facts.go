@@ -84,6 +84,8 @@ type Facts struct {
 	LoadLeases        bool `since:"60"` // the operations on load leases, and feeds without values
 	Bonus             bool `since:"60"` // records get the memory that the allocator's rounding leaves
 	LostRemovals      bool `since:"61"` // a part whose decision is lost also removes the keys in its lists, and ends load leases
+	LeanParts         bool `since:"61"` // a prepared part has no copy of a value whose deadline alone changes
+	Heads             bool `since:"61"` // the operation InspectHead
 }
 
 // At returns the facts of a level. All callers share the result, and must not change it.

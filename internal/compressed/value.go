@@ -54,7 +54,10 @@ func DictionaryOf(value []byte) ID {
 }
 
 // Buffer returns memory for AppendPlain that it will not replace.
-func Buffer(value []byte) []byte { return make([]byte, 0, Length(value)+copySlack) }
+func Buffer(value []byte) []byte { return make([]byte, 0, BufferSize(value)) }
+
+// BufferSize returns the capacity of a Buffer.
+func BufferSize(value []byte) int { return Length(value) + copySlack }
 
 // AppendPlain appends the plain form of a value. d is its dictionary, or nil if it needs none or that is missing.
 func AppendPlain(b, value []byte, d *Dictionary) ([]byte, error) {

@@ -158,6 +158,8 @@ type olderReplicas struct {
 type emptyView struct{ op.View }
 
 func (emptyView) Lookup([]byte) (op.Record, bool) { return op.Record{}, false }
+func (emptyView) Peek([]byte) (op.Record, bool)   { return op.Record{}, false }
+func (emptyView) Load(head op.Record) op.Record   { return head }
 
 func (r *olderReplicas) Stamp([][]byte) uint64 { return 0 }
 

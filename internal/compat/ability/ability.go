@@ -67,12 +67,19 @@ type GroupOps[SetClock, Flush, NoteFlush, Write, Result any] interface {
 	RetireDictionary(id compressed.ID)
 }
 
-// Compression is what a state or view has whose records may be compressed.
-type Compression[Record any] interface {
-	// LookupStored is Lookup, but decodes nothing.
-	LookupStored(key []byte) (Record, bool)
-	// Decompress returns a compressed record with its plain value, which is valid as long as that of a Lookup.
-	Decompress(rec Record) Record
+// Heads is what a state or view has that tells of a record without its value.
+type Heads[Record any] interface {
+	// Peek returns the head of a record. It copies and decodes nothing: Value is as it is stored, and valid until the next change.
+	Peek(key []byte) (Record, bool)
+	// Load returns a head with its plain value, which is valid as long as that of a Lookup. It is the only call that copies or decodes.
+	Load(head Record) Record
+}
+
+// Reserver is what a view has whose reader counts its memory, and the op.Replier of such a reader.
+type Reserver interface {
+	// Reserve reports whether the reader has memory for an answer of so many bytes. It does not block. After false, the read loads
+	// nothing and fails, and its reader waits for the memory.
+	Reserve(bytes int) bool
 }
 
 // Batches is the part of a [Group] that stores several commands on one collection together.

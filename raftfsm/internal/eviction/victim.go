@@ -18,7 +18,7 @@ var _ = [1]struct{}{}[uint8(op.EventKind)-lru.EventKind]
 
 // Keyspace is what a [Selector] needs beside the cache and the counts.
 type Keyspace interface {
-	// Pinned reports whether a collection must stay, because a transaction has prepared changes of its pages.
+	// Pinned reports whether a key must stay, because a transaction has prepared changes of its pages, or the removal of its deadline.
 	Pinned(root lru.Ref) bool
 	// Use makes a record the most recently used.
 	Use(r lru.Ref)
@@ -120,7 +120,7 @@ func (s *Selector) mayBeSpared(r *lru.Ref, partition int) bool {
 }
 
 func (s *Selector) pinned(r *lru.Ref) bool {
-	return r.Kind == uint8(op.TreeKind) && s.Keyspace.Pinned(*r)
+	return s.Keyspace.Pinned(*r)
 }
 
 func (s *Selector) justWritten(r *lru.Ref) bool { return r.Stamp > s.StampBefore }

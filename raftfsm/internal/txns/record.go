@@ -47,6 +47,7 @@ type Record struct {
 
 	// Of a prepared part, for readers.
 	Quiet   bool // see op.Part.Quiet
+	amends  bool // some effect does
 	effects effectIndex
 }
 
@@ -110,7 +111,11 @@ func (r *Record) decodePart() error {
 		r.Bytes += lockCost + int64(len(key))
 	}
 	for _, e := range p.Effects {
-		r.Bytes += lru.Cost(len(e.Key), len(e.Record.Value))
+		r.Bytes += lru.Cost(len(e.Key), 0)
+		if !p.Lean { // otherwise the value takes the place of the block at Finish
+			r.Bytes += int64(len(e.Record.Value))
+		}
+		r.amends = r.amends || e.Amends
 	}
 	return nil
 }
@@ -158,9 +163,9 @@ type effectIndex struct {
 
 // EffectPlace is an effect, and its position among those of its slot.
 type EffectPlace struct {
-	Effect       *op.Effect
-	Stores       uint64 // records that the part stores in the slot, up to this one
-	AfterRemoval bool   // a removal takes a version only if its record is still there
+	Effect    *op.Effect
+	Stores    uint64 // records that the part stores in the slot, up to this one
+	Uncertain bool   // this effect or an earlier one takes a version only if its record is still there
 }
 
 // EffectOn returns what a prepared part does to a key. Readers may call it concurrently.
@@ -180,8 +185,8 @@ func placeEffects(hash op.Hash, effects []op.Effect) map[string]EffectPlace {
 		place := lastOfSlot[slot]
 		place.Effect = e
 		switch {
-		case e.Removes:
-			place.AfterRemoval = true
+		case e.Removes, e.Amends:
+			place.Uncertain = true
 		case op.KindOf(e.Key) != op.NamesKind: // names go only to the feed
 			place.Stores++
 		}

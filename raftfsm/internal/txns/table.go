@@ -126,6 +126,19 @@ func (t *Table) WriterOf(hash op.Hash, key []byte) *Record {
 // WithEffectOn is WriterOf without the parts that leave only an op.Transient.
 func (t *Table) WithEffectOn(key []byte) *Record { return t.locks[string(key)] }
 
+// AmendmentOf returns the effect of a prepared part that needs the stored value of a key, or nil.
+func (t *Table) AmendmentOf(hash op.Hash, key []byte) *op.Effect {
+	writer := t.locks[string(key)]
+	if writer == nil || !writer.amends {
+		return nil
+	}
+	place, _ := writer.EffectOn(hash, key)
+	if !place.Effect.Amends {
+		return nil
+	}
+	return place.Effect
+}
+
 // Remove takes a record out of the table, and unlocks its keys.
 func (t *Table) Remove(r *Record) {
 	delete(t.byKey, r.Key)

@@ -106,7 +106,7 @@ func (r *Replica) handleFresh(requests [][]byte) (answers []byte, ok bool) {
 		if err != nil || req.Level != op.Fresh {
 			return nil, false
 		}
-		res, here := r.readLeased(req.Op.(op.Read), req.NoTouch)
+		res, here := r.readLeased(req.Op.(op.Read), req.NoTouch, nil)
 		if !here {
 			return nil, false
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -40,7 +41,7 @@ func (r *Replica) readFinished(o op.Read, noTouch bool, awaited raftfsm.Awaited,
 // tryRead answers o and returns nil, or returns the channel to wait on.
 func (r *Replica) tryRead(o op.Read, noTouch bool, awaited raftfsm.Awaited, reply op.Replier) (released <-chan struct{}) {
 	lent := r.values.Get().(*[]byte)
-	res, memory, released := r.group.FSM.ReadFinished(*lent, o, awaited, r.clockFor(o), r.hintUnless(noTouch))
+	res, memory, released := r.group.FSM.ReadFinished(*lent, o, awaited, r.reading(r.clockFor(o), noTouch, reply))
 	if released == nil {
 		reply.Reply(res)
 	}
@@ -50,6 +51,12 @@ func (r *Replica) tryRead(o op.Read, noTouch bool, awaited raftfsm.Awaited, repl
 	}
 	r.values.Put(lent)
 	return released
+}
+
+// reading lets a reader that counts its memory reserve that first. reply may be nil.
+func (r *Replica) reading(clock int64, noTouch bool, reply op.Replier) raftfsm.Reading {
+	reader, _ := reply.(ability.Reserver)
+	return raftfsm.Reading{Clock: clock, Hint: r.hintUnless(noTouch), Reader: reader}
 }
 
 // awaitRead reads again whenever a transaction has released its keys.

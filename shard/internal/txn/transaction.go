@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
@@ -153,9 +154,10 @@ func (t *transaction) prepare(ctx context.Context) (refusal op.Result, ok bool) 
 	for _, p := range t.others {
 		t.local.ExpectPrepare(p.group)
 	}
+	lean := compat.At(t.current().FeatureLevel).LeanParts
 	t.eachOther(func(p *txnPart) {
 		p.doubted = false
-		res := t.do(ctx, stepTimeout, p, op.Prepare{Attempt: t.attempt, Compares: p.compares, Ops: p.ops})
+		res := t.do(ctx, stepTimeout, p, op.Prepare{Attempt: t.attempt, Compares: p.compares, Ops: p.ops, Lean: lean})
 		failed := res.Err != nil || res.Unmet
 		p.results, p.refused = res.Results, failed && !p.doubted
 		if failed {

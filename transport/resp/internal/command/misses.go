@@ -19,7 +19,7 @@ const MissEvents = "m"
 func (t *Tx) lookUpSources(q *Request) {
 	for _, key := range q.sourceKeys() {
 		t.Trim()
-		exists := t.Exists(key)
+		exists := t.lookUpSource(q, key)
 		t.Reads.Note(exists)
 		if exists || !t.TellsOf(MissEvents) || q.Name == "object" {
 			continue
@@ -28,6 +28,13 @@ func (t *Tx) lookUpSources(q *Request) {
 			t.Publish(exec.Message{Channel: channel, Message: message, Miss: true, Slot: t.SlotHash().SlotOf(key)})
 		}
 	}
+}
+
+func (t *Tx) lookUpSource(q *Request, key []byte) (exists bool) {
+	if q.Use == NoUse || q.Lookup == LookUpStat || q.Lookup == LookUpCount {
+		return t.Exists(key)
+	}
+	return t.ExpectValue(key)
 }
 
 // sourceKeys returns the keys that Redis looks up for reading.

@@ -510,14 +510,25 @@ func opSetRange(q Request) (op.Op, Render, error) {
 }
 
 func runMGet(t *Tx, q Request, r *wire.Reply) error {
+	size := 0
+	for _, key := range q.Args {
+		t.Trim()
+		if length := t.Length(key); !wire.IsLong(length) {
+			size += length
+		}
+	}
+	r.Expect(size)
 	r.Array(len(q.Args))
 	for _, key := range q.Args {
+		if r.Over { // the caller reports it
+			return nil
+		}
 		t.Trim()
 		if t.replyLong(key, r) {
 			continue
 		}
 		rec, found := t.Lookup(key)
-		r.Record(rec.Value, found && !rec.Tree)
+		r.LastingRecord(rec.Value, found && !rec.Tree)
 	}
 	return nil
 }

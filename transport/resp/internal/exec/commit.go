@@ -25,6 +25,9 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 		return op.Result{}
 	}
 	txn := t.changes()
+	if err := t.reserveCommit(&txn, jobs[0]); err != nil {
+		return op.Fail(err)
+	}
 	t.leavePiecesToRecords()
 	if err := t.admit(); err != nil {
 		return op.Fail(err)

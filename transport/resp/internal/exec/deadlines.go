@@ -40,6 +40,10 @@ func (t *Tx) setOwnDeadline(e *entry, deadline int64) {
 		e.Deadline = deadline
 		return
 	}
+	t.loadBase(e)
+	if t.err != nil {
+		return
+	}
 	t.grow(len(e.Value) - e.valueBytes())
 	e.Record = e.WithOwnDeadline(shifted(deadline, e.shift))
 	e.Deadline -= e.shift

@@ -13,7 +13,7 @@
 //     unless a lease proves that they are current (validate.go).
 //   - A job runs again only if its last commit has certainly had no effect.
 //   - A Tx in which a unit was interrupted is dropped whole, so nothing of that unit reaches another one or a commit (run.go).
-//   - A page is used only if its collection still had the version of the root when the page was read.
+//   - A value or a page is used only if its key still had the version of the head when it was read (values.go).
 //   - The commit has the rights of the node. So a Tx checks those of the user at each read and write.
 //   - A forwarded job commits only together with its receipt (receipts.go).
 //   - A run under a prefix lock reads a key only after the lock covers it, and only from a state that has the lock.

@@ -26,7 +26,8 @@ func (e *entry) edit(set op.Set) op.Op {
 		return o
 	}
 	var old []byte
-	if e.paged || !e.stored.Tree && !e.root.Tree && len(e.stored.Value) <= e.length() { // a key that was not read has version 0
+	isFlat := !e.stored.Tree && !e.root.Tree && e.omitted == 0
+	if e.paged || isFlat && len(e.stored.Value) <= e.length() { // a key that was not read has version 0
 		o.Base = e.stored.Version
 		old = e.stored.Value
 	}

@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/claim"
@@ -61,7 +60,7 @@ func (e *entry) growth() claim.Write {
 		return e.collectionGrowth()
 	}
 	w := claim.Write{Frees: e.valued}
-	base := max(len(e.stored.Value), e.root.Length())
+	base := max(e.storedLength(), e.root.Length())
 	if e.valued {
 		w.Bytes = claim.DenseBytes(e.Value)
 		base = len(e.Value)
@@ -89,14 +88,6 @@ func (e *entry) collectionGrowth() claim.Write {
 	return w
 }
 
-// leavePiecesToRecords returns the memory that the commit's pieces take among the records. Otherwise the node would evict for them twice.
-func (t *Tx) leavePiecesToRecords() {
-	if t.pieces > 0 {
-		t.memory.Set(max(t.held-t.pieces, 0) + t.source.ahead.bytes)
-		t.memory.Account.Keep()
-	}
-}
-
 // sourceBytes returns about how much memory the records take that the transaction has read.
 func (t *Tx) sourceBytes() (bytes int) {
 	if t.trimming.forgotPages {
@@ -107,7 +98,7 @@ func (t *Tx) sourceBytes() (bytes int) {
 			bytes += e.root.Length()
 			continue
 		}
-		bytes += len(e.stored.Value)
+		bytes += len(e.stored.Value) // a head is no source
 		for _, page := range e.storedPages {
 			bytes += len(page)
 		}
@@ -130,10 +121,12 @@ func (t *Tx) longRecord(key []byte) (found, *op.Error) {
 		if len(res.Next) != 16 || res.Version == 0 || whole.Version != 0 && res.Version != whole.Version {
 			return found{}, errChanged
 		}
-		length := int(binary.BigEndian.Uint64(res.Next[8:]))
+		length := inspectedLength(&res)
 		if whole.Version == 0 {
 			whole = t.source.inspected(&res)
-			if t.source.view(t.ctx, key, nil, 0) && t.source.found.Version == whole.Version { // the replica here needs no copy
+			whole.copied = 0
+			whole.omitted = 0
+			if t.source.view(t.ctx, wanted{key: key, extent: wholeValue, version: whole.Version}, 0) && t.source.found.Version == whole.Version { // the replica here needs no copy
 				whole.Value = t.source.found.Value
 				return whole, nil
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -96,7 +97,7 @@ func (s *source) stringHere(ctx context.Context, key []byte, root op.Record, at 
 		return 0, false
 	}
 	here = ctx.Err() == nil && s.cfg.Replicas.View(ctx, group, key, bound, s.clock, func(v op.View) {
-		rec, _ := v.Lookup(key)
+		rec, _ := v.(ability.Heads[op.Record]).Peek(key)
 		version = rec.Version
 		if version == root.Version {
 			op.ReadString(v, key, root, at, into)

@@ -8,6 +8,9 @@ import (
 // Without a replica here, each record that a run reads takes a round trip. So the records that its jobs announce come in one read batch.
 // The commit compares their versions like all others.
 
+// prefetchedBytes is how many bytes of values may come with the heads of one batch. The jobs may never read them.
+const prefetchedBytes = 1 << 20
+
 // prefetch reads the remote records of the jobs that fit into the transaction.
 func (t *Tx) prefetch(jobs []*Job) {
 	s := t.source
@@ -45,9 +48,10 @@ func (t *Tx) remoteReadsOf(jobs []*Job) (keys [][]byte) {
 func (s *source) inspectTogether(keys [][]byte) map[string]op.Result {
 	batch := s.cfg.ReadBatches.NewBatch()
 	defer batch.Close()
+	most := min(max(prefetchedBytes/len(keys), op.HeadBytes), cheapValue.remoteBytes())
 	commands := 0
 	for i, key := range keys {
-		added := batch.Add(readbatch.Command{Keys: keys[i : i+1], Op: op.Get{Key: key, Inspect: true}, Stat: true, NoTouch: true, Fresh: true})
+		added := batch.Add(readbatch.Command{Keys: keys[i : i+1], Op: s.inspection(key, most), Stat: true, NoTouch: true, Fresh: true})
 		if added {
 			commands++
 		}

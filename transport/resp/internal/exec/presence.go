@@ -36,9 +36,7 @@ func (t *Tx) isStored(key []byte) bool {
 	if t.err != nil {
 		return false
 	}
-	s.withoutValue = true
-	local := s.here(t.ctx, key, nil)
-	s.withoutValue = false
+	local := s.here(t.ctx, wanted{key: key, extent: noValue})
 	if local {
 		return s.found.at(s.due).Version != 0
 	}

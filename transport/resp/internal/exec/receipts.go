@@ -55,7 +55,8 @@ type storedReceipt struct {
 }
 
 func (t *Tx) loadReceipt(key []byte) storedReceipt {
-	e := t.load(key)
+	e := t.loadWith(key, cheapValue)
+	t.loadValue(e)
 	stored := storedReceipt{now: t.Now() + e.shift, deadline: shifted(e.Deadline, e.shift)}
 	if len(e.Value) >= sequenceBytes {
 		stored.sequence = binary.BigEndian.Uint64(e.Value)

@@ -68,7 +68,7 @@ func (t *Tx) Lookup(key []byte) (op.Record, bool) {
 	return (*records)(t).Lookup(key)
 }
 
-// Outline is Lookup for commands that do not need the value of a string. It may be missing.
+// Outline is Lookup for commands that do not need the value. The record may be only a head, see op.Record.Head.
 func (t *Tx) Outline(key []byte) (op.Record, bool) {
 	t.checkRead(key)
 	return (*records)(t).Outlines().Lookup(key)
@@ -126,6 +126,7 @@ func (t *Tx) put(key []byte, rec op.Record) {
 	if !e.present {
 		t.notifyNew(e)
 	}
+	t.prepay(len(rec.Value))
 	relative := e.timed || rec.Deadline != e.OwnDeadline()
 	t.replace(e, rec, true)
 	e.timed = relative
@@ -202,12 +203,13 @@ func (r *records) KeptBytes([]byte) int64         { return 0 }
 
 func (r *records) Lookup(key []byte) (op.Record, bool) {
 	t := (*Tx)(r)
-	e := t.load(key)
-	rec := e.Record
-	rec.Value = t.whole(e)
+	e := t.loadWith(key, cheapValue)
+	value := t.whole(e)
 	if t.err != nil {
 		return op.Record{}, false
 	}
+	rec := e.Record
+	rec.Value = value
 	return rec, e.present
 }
 

@@ -175,6 +175,9 @@ func (b *batch) newTx() *Tx {
 		t.named = !t.leased
 	}
 	t.memory.Account = first.Memory
+	if !t.shared {
+		t.unpaired = first.RequestBytes
+	}
 	return t
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
@@ -36,18 +37,30 @@ type source struct {
 	oneKey     [1][]byte            // memory for stamp
 
 	// The present read of a replica. The function is made once, since it escapes.
-	key, pageKey []byte
-	withoutValue bool
-	found        found
-	look         func(op.View)
+	wanted wanted
+	found  found
+	look   func(op.View)
 }
+
+// wanted is a read of a replica.
+type wanted struct {
+	key     []byte
+	pageKey []byte // if it is set, the value is that of the page
+	extent  extent
+	version uint64 // that the run has seen before, or 0. Another one needs no value
+}
+
+// guarded reports whether the read is checked by a version, so that it need not show the latest state.
+func (w *wanted) guarded() bool { return w.pageKey != nil || w.version != 0 }
 
 // found is a record as a replica has it. Its version is 0 if there is none.
 type found struct {
 	op.Record
-	now    int64 // of the replica
-	copied int   // bytes of memory that it takes here
-	leased bool  // it is absent, and somebody loads it
+	now     int64 // of the replica
+	copied  int   // bytes of memory that it takes here
+	omitted int   // the length of the value, if the record is only a head
+	inPlace bool  // the omitted value needs no copy
+	leased  bool  // it is absent, and somebody loads it
 }
 
 func (x *Executor) newSource() *source {
@@ -71,27 +84,26 @@ func (s *source) hasMissed(key []byte) bool {
 
 func (s *source) groupOfKey(key []byte) uint64 { return s.groups.GroupOf(s.groups.SlotOf(key)) }
 
-// here reads a record into s.found. With a pageKey, the value is that of the page.
-func (s *source) here(ctx context.Context, key, pageKey []byte) bool {
-	stalePage := s.stale && pageKey != nil   // other nodes return pages only in a transaction, which needs a majority
-	needsLatest := s.fresh && pageKey == nil // a page is checked by the version of its root
-	if needsLatest || s.hasMissed(key) && !stalePage || ctx.Err() != nil {
+// here reads a record into s.found.
+func (s *source) here(ctx context.Context, w wanted) bool {
+	stale := s.stale && w.guarded() // other nodes return pages only in a transaction, which needs a majority
+	needsLatest := s.fresh && !w.guarded()
+	if needsLatest || s.hasMissed(w.key) && !stale || ctx.Err() != nil {
 		return false
 	}
-	bound := s.seen.Newest(s.groupOfKey(key))
-	if stalePage {
+	bound := s.seen.Newest(s.groupOfKey(w.key))
+	if stale {
 		bound = 0
 	}
-	return s.view(ctx, key, pageKey, bound)
+	return s.view(ctx, w, bound)
 }
 
 // view reads a record or a page into s.found, once the replica here shows the index bound.
-func (s *source) view(ctx context.Context, key, pageKey []byte, bound uint64) bool {
-	group := s.groupOfKey(key)
-	s.key = key
-	s.pageKey = pageKey
+func (s *source) view(ctx context.Context, w wanted, bound uint64) bool {
+	group := s.groupOfKey(w.key)
+	s.wanted = w
 	current := s.lock == nil || s.lock.isCurrent(group)
-	shown := s.cfg.Replicas.View(ctx, group, key, bound, s.clock, s.look) // also lets the replica catch up
+	shown := s.cfg.Replicas.View(ctx, group, w.key, bound, s.clock, s.look) // also lets the replica catch up
 	if !current || !shown {
 		s.missed = append(s.missed, group)
 		return false
@@ -103,35 +115,40 @@ func (s *source) view(ctx context.Context, key, pageKey []byte, bound uint64) bo
 }
 
 // recordHere reads a record into s.found. stamped says that the replica here shows the latest state of the key.
-func (s *source) recordHere(ctx context.Context, key []byte, stamped bool) bool {
+func (s *source) recordHere(ctx context.Context, w wanted, stamped bool) bool {
 	needsCaller := s.fresh && (s.job.Observe != nil || s.job.avoidsLeases())
-	if !stamped || needsCaller || s.hasMissed(key) || ctx.Err() != nil {
-		return s.here(ctx, key, nil)
+	if !stamped || needsCaller || s.hasMissed(w.key) || ctx.Err() != nil {
+		return s.here(ctx, w)
 	}
-	return s.view(ctx, key, nil, 0)
+	return s.view(ctx, w, 0)
 }
 
 func (s *source) lookIn(v op.View) {
-	s.found = found{now: v.Now()}
-	stored, compresses := v.(ability.Compression[op.Record])
-	if s.withoutValue && compresses {
-		s.found.Record, _ = stored.LookupStored(s.key)
-		s.found.Compressed = false
-	} else {
-		s.found.Record, _ = v.Lookup(s.key)
+	w := &s.wanted
+	heads := v.(ability.Heads[op.Record])
+	head, present := heads.Peek(w.key)
+	s.found = found{Record: head, now: v.Now()}
+	if leases, isGroup := v.(leaseReader); isGroup && !present {
+		s.found.leased = leases.HasLease(w.key)
 	}
-	if leases, isGroup := v.(leaseReader); isGroup && s.found.Version == 0 {
-		s.found.leased = leases.HasLease(s.key)
-	}
-	if s.pageKey != nil {
-		page, _ := v.Lookup(s.pageKey)
+	switch {
+	case w.pageKey != nil:
+		page, _ := v.Lookup(w.pageKey)
 		s.found.Value = page.Value
-	}
-	if s.withoutValue {
+	case w.extent == noValue, w.version != 0 && w.version != head.Version:
 		s.found.Value = nil
+		return
+	case w.extent.covers(&head):
+		s.found.Record = heads.Load(head)
+	default:
+		s.found.omitValue()
 	}
-	if n := len(s.found.Value); n <= lru.Lasting { // larger values never move
-		s.found.Value, s.found.copied = bytes.Clone(s.found.Value), n
+	s.found.copied = len(s.found.Value)
+	switch {
+	case s.found.copied <= lru.Lasting:
+		s.found.Value = bytes.Clone(s.found.Value)
+	case !head.Compressed: // a long value never moves
+		s.found.copied = 0
 	}
 }
 
@@ -170,17 +187,31 @@ func (s *source) do(ctx context.Context, o op.Op, opts caller.Options) op.Result
 	return res
 }
 
-func (s *source) record(ctx context.Context, key []byte, stamped bool) (found, *op.Error) {
-	if s.recordHere(ctx, key, stamped) {
+// record reads a record, with at least as much of its value as an extent covers.
+func (s *source) record(ctx context.Context, key []byte, extent extent, stamped bool) (found, *op.Error) {
+	if s.recordHere(ctx, wanted{key: key, extent: extent}, stamped) {
 		return s.found.at(s.due), nil
 	}
 	res, prefetched := s.prefetched[string(key)]
-	if !prefetched {
-		res = s.ask(ctx, op.Get{Key: key, Inspect: true})
+	if prefetched {
+		delete(s.prefetched, string(key))
+	} else {
+		res = s.ask(ctx, s.inspection(key, extent.remoteBytes()))
 	}
-	f := s.inspected(&res)
-	f.copied = len(res.Value)
-	return f, res.Err
+	return s.inspected(&res), res.Err
+}
+
+// inspection returns the read of a record whose value is wanted up to so many bytes.
+func (s *source) inspection(key []byte, most int) inspection {
+	if !compat.At(s.groups.FeatureLevel).Heads {
+		return op.Get{Key: key, Inspect: true}
+	}
+	return op.InspectHead{Key: key, Most: int64(most)}
+}
+
+type inspection interface {
+	op.Read
+	op.Routed
 }
 
 // inspected returns the record in the result of an inspection.
@@ -190,6 +221,10 @@ func (s *source) inspected(res *op.Result) found {
 		Tree: res.Number == op.InspectedTree, Protected: res.Number == op.InspectedProtected || res.Number == op.InspectedTree,
 	}}
 	f.leased = res.Number == op.InspectedLease
+	f.copied = len(res.Value)
+	if length := inspectedLength(res); length > len(res.Value) {
+		f.omitted = length
+	}
 	if len(res.Next) >= 8 {
 		f.now = int64(binary.BigEndian.Uint64(res.Next))
 	}
@@ -197,10 +232,18 @@ func (s *source) inspected(res *op.Result) found {
 	return f.at(s.due)
 }
 
+// inspectedLength returns the length of the whole value, or 0 if the result does not tell.
+func inspectedLength(res *op.Result) int {
+	if len(res.Next) != 16 {
+		return 0
+	}
+	return int(binary.BigEndian.Uint64(res.Next[8:]))
+}
+
 // page returns a page of the collection at key, if that still has the version of root. Both are read at one instant.
 func (s *source) page(ctx context.Context, key []byte, root op.Record, number uint64) ([]byte, *op.Error) {
 	pageKey := s.groups.Hash.PageKey(key, root, number)
-	if !s.here(ctx, key, pageKey) || s.found.Version < root.Version { // the root may have come from the leader
+	if !s.here(ctx, wanted{key: key, pageKey: pageKey}) || s.found.Version < root.Version { // the root may have come from the leader
 		page, err := s.remotePage(ctx, key, root, number)
 		if err != nil {
 			return nil, err

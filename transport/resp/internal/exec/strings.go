@@ -41,6 +41,8 @@ func (e *entry) length() int {
 		return e.editedLength
 	case e.paged:
 		return e.root.Length()
+	case !e.valued:
+		return e.storedLength()
 	}
 	return len(e.Value)
 }
@@ -50,6 +52,7 @@ func (e *entry) readPart(from int, into []byte) {
 	if e.paged {
 		e.readStored(from, into)
 	} else {
+		e.tx.loadValue(e)
 		clear(into[copy(into, suffix(e.Value, from)):])
 	}
 	for at := from; at < from+len(into) && e.edited(); at += chunkSize - at%chunkSize {
@@ -69,6 +72,7 @@ func suffix(b []byte, from int) []byte { return b[min(from, len(b)):] }
 
 // whole returns the value in one piece.
 func (t *Tx) whole(e *entry) []byte {
+	t.loadValue(e)
 	if !e.inParts() {
 		return e.Value
 	}
@@ -88,6 +92,7 @@ func (t *Tx) writePart(e *entry, at int, part []byte) {
 	if !e.present {
 		t.notifyNew(e)
 	}
+	t.loadBase(e)
 	if !t.change(e) {
 		return
 	}
@@ -217,7 +222,7 @@ func (t *Tx) LongString(key []byte) (collection.Parts, bool) {
 // StringToCopy returns the string at key for a Put, which counts its memory.
 func (t *Tx) StringToCopy(key []byte) []byte {
 	t.checkRead(key)
-	e := t.load(key)
+	e := t.loadWith(key, cheapValue)
 	if !e.inParts() || e.assembled.bytes != nil || t.err != nil {
 		return t.whole(e)
 	}
@@ -248,7 +253,7 @@ func (p parts) Len() int                   { return p.length() }
 func (p parts) Read(at int, into []byte)   { p.readPart(at, into) }
 func (p parts) Write(at int, bytes []byte) { p.tx.writePart(p.entry, at, bytes) }
 
-// outlines is records for operations that do not look at values. Strings in parts have none.
+// outlines is records for operations that do not look at values. They may get only heads.
 type outlines struct{ *records }
 
 var _ ability.Reader[op.Hash, op.GroupClock, op.Workspace] = outlines{}

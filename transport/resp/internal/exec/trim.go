@@ -6,7 +6,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// A long run forgets what it can read again: the pages of collections, and under a prefix lock also keys.
+// A long run forgets what it can read again: values (values.go), the pages of collections, and under a prefix lock also keys.
 
 const (
 	// keptPageBytes is how many bytes of pages a run reads before it forgets them. It keeps more of those from other nodes.
@@ -23,10 +23,14 @@ type trimming struct {
 	forgotPages  bool
 	atEntries    int
 	atHeld       int
+
+	loaded      []*entry // whose values may be forgotten, the newest last
+	loadedBytes int
 }
 
 // Trim frees memory. It may be called between two commands, or between the keys or parts of one.
 func (t *Tx) Trim() {
+	t.forgetValues()
 	pages := t.trimming.newPageBytes
 	if pages > keptRemotePageBytes || pages > keptPageBytes && len(t.source.missed) == 0 {
 		t.trimming.newPageBytes = 0

@@ -91,7 +91,7 @@ func (t *Tx) readAgain(ctx context.Context) bool {
 		if e.slotVersion != 0 { // a watched key that is absent again may have existed meanwhile
 			return false
 		}
-		found := s.view(ctx, e.key, nil, 0)
+		found := s.view(ctx, wanted{key: e.key, extent: noValue}, 0)
 		if !found || s.found.Version != e.stored.Version || s.found.leased && e.requiresNoLease() {
 			return false
 		}

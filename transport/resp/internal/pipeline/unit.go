@@ -180,6 +180,14 @@ func (u *unit) setTransaction(t *session.Transaction, class Class) {
 	u.alone = u.long || class == Barrier
 }
 
+// requestBytes returns the size of all arguments.
+func (u *unit) requestBytes() int {
+	if u.transaction != nil {
+		return u.transaction.Bytes
+	}
+	return u.size
+}
+
 // commands ranges over the commands that the unit runs.
 func (u *unit) commands(yield func(*command.Request) bool) {
 	if u.transaction == nil {

@@ -110,7 +110,7 @@ func (s *Step) noteLocked(o op.Op, index uint64, res *op.Result) {
 // inspectsHead reports whether the result of o has the beginning of a root.
 func inspectsHead(o op.Keyful) bool {
 	part, isPart := o.(op.InspectPart)
-	return o.Code() == op.CodeInspect || isPart && part.From == 0
+	return o.Code() == op.CodeInspect || o.Code() == op.CodeInspectHead || isPart && part.From == 0
 }
 
 // readOf returns what a read of one key has shown.

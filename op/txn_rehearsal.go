@@ -1,0 +1,138 @@
+package op
+
+import "fmt"
+
+// A write of several operations first runs them on an overlay, unless they cannot fail. So it changes all records or none.
+
+// applyAll runs the operations in order, all of them or none: it rehearses them
+// first. The error is that of the first one that would be refused; one whose
+// condition does not hold counts as refused, since it is part of a whole.
+func applyAll(s State, ops []Op, quiet bool) ([]Result, *Error) {
+	if err := withinQuotas(s, ops); err != nil {
+		return nil, err
+	}
+	if !succeed(s, ops, 0) {
+		rehearsal := newTrialOverlay(s)
+		rehearsal.brief, rehearsal.quiet = true, true
+		if _, err := rehearse(rehearsal, ops); err != nil {
+			return nil, err
+		}
+	}
+	return runTogether(s, ops, quiet), nil
+}
+
+// runTogether runs operations that are known to succeed. If it is quiet, it returns no results.
+func runTogether(s State, ops []Op, quiet bool) (results []Result) {
+	if !quiet {
+		results = make([]Result, len(ops))
+	}
+	together(s, func() {
+		for i, o := range ops {
+			if res := run(s, o); !quiet {
+				results[i] = res
+			}
+		}
+	})
+	return results
+}
+
+// sure is an operation that can only fail if there is no room.
+type sure interface {
+	// grows returns how many bytes must stay that are new, at most. It returns false if the operation can fail for other reasons.
+	grows(s State) (int64, bool)
+}
+
+// succeed reports whether the operations cannot fail, as far as that can be seen at once. They must leave spare bytes.
+func succeed(s State, ops []Op, spare int64) bool {
+	all := spare
+	for _, o := range ops {
+		x, ok := o.(sure)
+		if !ok {
+			return false
+		}
+		grow, ok := x.grows(s)
+		if !ok {
+			return false
+		}
+		all += grow
+	}
+	return s.Fits(all)
+}
+
+// rehearse returns the results that the operations would have, or why they, or an
+// answer that holds all their results, would fail.
+func rehearse(s *overlay, ops []Op) (results []Result, err *Error) {
+	if !s.quiet {
+		results = make([]Result, len(ops))
+	}
+	size := 0
+	s.ops = ops
+	uses := lastUses{ops: ops, hash: hashOf(s)}
+	for i, o := range ops {
+		known := len(s.order)
+		res := run(s, o)
+		if s.trial && s.grown > keptInRehearsal && uses.isLast(i) {
+			s.dropValues(s.order[known:])
+		}
+		if !s.quiet {
+			results[i] = res
+		}
+		if size += res.Payload(); i >= MaxTxnCommands && i < MaxTxnKeys {
+			size += partCost
+		}
+		switch {
+		case res.Err != nil:
+			return nil, res.Err
+		case s.full != nil:
+			return nil, s.full
+		case res.Unmet:
+			return nil, &Error{Kind: KindConflict, Field: "cond", Message: fmt.Sprintf("of operation %d (%s) does not hold", i, o.Code())}
+		case size > MaxPayload:
+			return nil, errAnswerTooLarge()
+		}
+	}
+	return results, nil
+}
+
+// keptInRehearsal is how many bytes a trial stores before it drops the values that no later operation reads.
+const keptInRehearsal = 1 << 20
+
+// dropValues keeps only the lengths of some changed records, as far as they belong to one key.
+func (o *overlay) dropValues(keys []string) {
+	for _, key := range keys {
+		kind := KindOf([]byte(key))
+		if c := o.changed[key]; c != nil && (kind == ValueKind || kind == PageKind) {
+			c.Value = nil
+		}
+	}
+}
+
+// lastUses finds the last operation on each key.
+type lastUses struct {
+	ops   []Op
+	hash  Hash
+	byKey map[string]int // nil until the first question
+}
+
+func (u *lastUses) isLast(i int) bool {
+	if u.byKey == nil {
+		u.byKey = make(map[string]int, len(u.ops)-i)
+		for later := i; later < len(u.ops); later++ {
+			u.byKey[string(u.keyAt(later))] = later
+		}
+	}
+	return u.byKey[string(u.keyAt(i))] == i
+}
+
+func (u *lastUses) keyAt(i int) []byte { return u.hash.KeyAt(u.ops[i].(Keyful), 0) }
+
+func errAnswerTooLarge() *Error {
+	return Invalid("txn", "its answer would exceed %d bytes; read fewer values", MaxPayload)
+}
+
+func run(s State, o Op) Result {
+	if write, ok := o.(Write); ok {
+		return write.Apply(s)
+	}
+	return o.(Read).Read(s) // what can be part of a transaction is one of the two
+}
