@@ -196,6 +196,13 @@ func (a *Acceptor) Open() []Served {
 	return slices.Collect(maps.Keys(a.conns))
 }
 
+// Len returns the number of open connections.
+func (a *Acceptor) Len() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.conns)
+}
+
 // Linger discards what the client still sends, until the client closes its end. If the socket were
 // closed with unread bytes, the system would reset the connection, and the client might lose the
 // last message.

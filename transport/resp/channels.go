@@ -196,7 +196,7 @@ func (c *conn) unsubscribeAll() {
 }
 
 // costOf returns what a subscription counts as memory, in bytes. A pattern counts eight times of what it takes (see glob), since each
-// message at any node is compared with it. So nobody can have so many that messages wait for seconds.
+// message at any node may be compared with it. So nobody can have so many that messages wait for seconds.
 func costOf(kind pubsub.TopicKind, length int) int {
 	const entries = 256
 	if kind == pubsub.PatternTopic {

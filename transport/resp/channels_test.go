@@ -243,9 +243,9 @@ func TestSubscribersHearOnlyWhatTheyMayRead(t *testing.T) {
 	c := dial(t, address)
 	c.want("HELLO 3 AUTH shop "+secret, "[server redis version "+script.RedisVersion+" proto :3 id :1 mode cluster role master modules []]")
 	c.want("PSUBSCRIBE shop:*", "[psubscribe shop:* :1]")
-	c.want("PUBLISH shop:a 1", "[pmessage shop:* shop:a 1]")
-	if got := c.read(); got != ":1" {
-		t.Errorf("PUBLISH answers %s, want :1", got)
+	c.want("PUBLISH shop:a 1", ":1")
+	if got := c.read(); got != "[pmessage shop:* shop:a 1]" {
+		t.Errorf("the subscriber gets %s", got)
 	}
 	account.Grants = []access.Grant{{Prefix: "shop:", Write: true}}
 	users.Set([]access.Account{account})
@@ -265,4 +265,31 @@ func TestADeadNodeHidesNoSubscribersOfOthers(t *testing.T) {
 		dials[2]().want("SUBSCRIBE news", "[subscribe news :1]")
 		dials[0]().want("PUBSUB NUMSUB news", "[news :1]")
 	})
+}
+
+func TestAMessageToOneselfComesBehindTheReply(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.do("HELLO 3")
+	c.want("SUBSCRIBE c", "[subscribe c :1]")
+	c.want("SSUBSCRIBE s", "[ssubscribe s :1]")
+	for lines, want := range map[string]string{
+		"PUBLISH c 1":                                             ":1, [message c 1]",
+		"SPUBLISH s 1":                                            ":1, [smessage s 1]",
+		"PUBLISH c 1\nECHO a\nPUBLISH c 2":                        ":1, [message c 1], a, :1, [message c 2]",
+		"SET k v\nPUBLISH c 1\nGET k":                             "+OK, :1, [message c 1], v",
+		"MULTI\nPUBLISH c 1\nPING\nEXEC":                          "+OK, +QUEUED, +QUEUED, [:1 +PONG], [message c 1]",
+		"MULTI\nSET k v\nPUBLISH c 1\nPUBLISH c 2\nEXEC":          "+OK, +QUEUED, +QUEUED, +QUEUED, [+OK :1 :1], [message c 1], [message c 2]",
+		"EVAL return(redis.call('publish','c',1)) 0":              ":1, [message c 1]",
+		"EVAL redis.call('del','k')redis.call('publish','c',1) 0": "nil, [message c 1]",
+	} {
+		c.send(append(strings.Split(lines, "\n"), "PING")...)
+		var got []string
+		for range strings.Count(want, ",") + 2 {
+			got = append(got, c.read())
+		}
+		if strings.Join(got, ", ") != want+", +PONG" {
+			t.Errorf("%q: %q, want %s, +PONG", lines, got, want)
+		}
+	}
 }

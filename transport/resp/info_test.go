@@ -1,13 +1,19 @@
 package resp
 
 import (
+	"bufio"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/transport/resp/internal/admin"
 )
 
 func TestInfoTellsThePort(t *testing.T) {
@@ -59,4 +65,46 @@ func TestInfoCountsTrafficAndKeepsThePeak(t *testing.T) {
 	want("rejected_connections", 1)
 	c.want("CONFIG RESETSTAT", "+OK")
 	want("rejected_connections", 0)
+}
+
+func TestInfoCountsClientsWithoutLookingAtEach(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		l := newPipes()
+		server, _ := startServer(t, ServerConfig{Node: newTestNode(t), Listener: l, Memory: budget.New(64 << 20)})
+		server.admin.Clients = func() []*admin.Client {
+			t.Error("INFO lists all clients")
+			return nil
+		}
+		var clients []*testClient
+		for _, line := range []string{"", "BLPOP a 0", "BLPOP b 0", "SUBSCRIBE c d", "WATCH k", "WATCH k l"} {
+			conn := l.dial()
+			defer conn.Close()
+			c := &testClient{t, conn, bufio.NewReader(conn)}
+			clients = append(clients, c)
+			if line != "" {
+				c.send(line)
+				go io.Copy(io.Discard, conn)
+			}
+		}
+		wantLines := func(lines ...string) {
+			t.Helper()
+			time.Sleep(5 * time.Second)
+			info := clients[0].do("INFO everything")
+			for _, line := range lines {
+				if !strings.Contains(info, "\n"+line+"\r") {
+					t.Errorf("INFO lacks %s:\n%.1200s", line, info)
+				}
+			}
+		}
+		wantLines("connected_clients:6", "blocked_clients:2", "pubsub_clients:1", "watching_clients:2")
+		clients[0].want("RPUSH a x", ":1")
+		clients[4].send("UNWATCH")
+		wantLines("blocked_clients:1", "watching_clients:1")
+		clients[0].want("RPUSH b x", ":1")
+		for _, c := range clients[1:] {
+			c.conn.Close()
+		}
+		wantLines("connected_clients:1", "blocked_clients:0", "pubsub_clients:0", "watching_clients:0")
+	})
 }

@@ -175,9 +175,12 @@ func parseByteSet[Text string | []byte](pattern Text) (set byteSet, n int) {
 	return set, min(n+1, len(pattern))
 }
 
+// special has the bytes of a pattern that do not stand for themselves.
+const special = `*?[\`
+
 // LiteralPrefix returns the text with which every match begins.
 func LiteralPrefix(pattern []byte) []byte {
-	if n := bytes.IndexAny(pattern, `*?[\`); n >= 0 {
+	if n := bytes.IndexAny(pattern, special); n >= 0 {
 		return pattern[:n]
 	}
 	return pattern

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/startup"
@@ -51,8 +52,11 @@ type Config struct {
 	Stats    *stats.Counters
 	Broker   *pubsub.Broker
 	Tracked  *tracking.Table
+	Census   *session.Census
+	Memory   *budget.Budget // for clients; may be nil
 
 	Clients     func() []*Client
+	Connections func() int // their number
 	CountKeys   func(*session.Session) (keyspace.Counts, error)
 	StatusOf    func(ctx context.Context, node string) op.NodeStatus
 	Replication func(*session.Session) []string // the lines of INFO replication

@@ -100,25 +100,12 @@ func infoProcessor(*Client) ([]string, error) {
 }
 
 func infoClients(c *Client) ([]string, error) {
-	var blocked, subscribing, watching int
-	clients := c.Server.Clients()
-	for _, x := range clients {
-		if x.Session.Blocked.Load() != nil {
-			blocked++
-		}
-		label := x.Session.Label()
-		if label.Subscribes() {
-			subscribing++
-		}
-		if label.Watched > 0 {
-			watching++
-		}
-	}
+	census := c.Server.Census
 	return []string{
-		numberLine("connected_clients", len(clients)),
-		numberLine("maxclients", c.Server.Places.Limit()), numberLine("blocked_clients", blocked),
+		numberLine("connected_clients", c.Server.Connections()),
+		numberLine("maxclients", c.Server.Places.Limit()), numberLine("blocked_clients", census.Blocked.Load()),
 		numberLine("tracking_clients", c.Server.Tracked.Size()),
-		numberLine("pubsub_clients", subscribing), numberLine("watching_clients", watching),
+		numberLine("pubsub_clients", census.Subscribing.Load()), numberLine("watching_clients", census.Watching.Load()),
 	}, nil
 }
 
@@ -133,8 +120,8 @@ func infoMemory(c *Client) ([]string, error) {
 		limit = min(limit, own.Quota, c.tenantRule().MaxBytes)
 	}
 	var clients int64
-	for _, client := range c.Server.Clients() {
-		clients += client.Session.Account.Held()
+	if memory := c.Server.Memory; memory != nil {
+		clients = memory.Used() + memory.Lent()
 	}
 	sizes := slices.Concat(
 		sizeLines("used_memory", used),

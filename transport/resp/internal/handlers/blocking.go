@@ -167,8 +167,8 @@ func (b *blockedCommand) take(t *exec.Tx, key []byte) waiting.Taking {
 // sleep returns nil when the client should look again.
 func (b *blockedCommand) sleep() error {
 	s := b.client.session
-	s.Blocked.Store(b.waiter)
-	defer s.Blocked.Store(nil)
+	s.SetBlocked(b.waiter)
+	defer s.SetBlocked(nil)
 	ctx, cancel := s.Time.ForWait(time.Until(b.deadline))
 	defer cancel()
 	for {

@@ -38,6 +38,7 @@ type Replies struct {
 	mu       sync.Mutex
 	taken    sync.Cond // the connection's goroutine waits for room
 	outbox   stream.Outbox
+	held     heldMessages
 	proto    int     // of pushes
 	pushes   bool    // the client has got one
 	lent     bool    // the buffer from borrow is the outbox's own
@@ -54,6 +55,7 @@ func NewReplies(cfg RepliesConfig) *Replies {
 	q := &Replies{writer: cfg.Writer, sent: cfg.Sent, limit: cfg.Limit, hangsUpOn: cfg.HangsUpOn, proto: 2}
 	q.taken.L = &q.mu
 	q.outbox = stream.Outbox{Memory: budget.Part{Account: cfg.Account}, Pieces: cfg.Pieces}
+	q.held.memory.Account = cfg.Account
 	return q
 }
 
@@ -224,11 +226,21 @@ func (q *Replies) Push(p *wire.Push) (size int, ok bool) {
 		return 0, q.sealed
 	}
 	q.pushes = true
-	text := p.In(q.proto)
-	q.outbox.Share(text, p.Memory(q.proto))
+	size = len(p.In(q.proto))
+	held := q.held.take(p, size)
+	switch {
+	case !held:
+		q.queuePushLocked(p)
+	case q.held.bytes > q.limit/2: // the client must be able to read them before they exceed the limit
+		q.queueHeldLocked()
+	}
+	return size, true
+}
+
+func (q *Replies) queuePushLocked(p *wire.Push) {
+	q.outbox.Share(p.In(q.proto), p.Memory(q.proto))
 	q.weighLocked()
 	q.writer.Signal()
-	return len(text), true
 }
 
 // SetProto changes the protocol version of pushes.
@@ -246,6 +258,7 @@ func (q *Replies) Seal() {
 }
 
 func (q *Replies) sealLocked() {
+	q.queueHeldLocked()
 	q.sealed = true
 	q.crowded.Store(true)
 	q.writer.Signal()
@@ -259,6 +272,7 @@ func (q *Replies) Cut(reason string) {
 	if q.sealed {
 		return
 	}
+	q.held.drop()
 	lost := q.running
 	dropped := q.outbox.Drop()
 	if dropped > 0 || lost != 0 {

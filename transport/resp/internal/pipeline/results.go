@@ -42,6 +42,7 @@ func (p *Pipeline) queueReplies() {
 		}
 		p.queueReply(&b.units[b.next], ended)
 		b.next++
+		p.releaseOwnMessages(b.pending())
 	}
 }
 

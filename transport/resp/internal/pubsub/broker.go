@@ -87,7 +87,7 @@ func (a Audience) topicsAmong(topics map[string]*topic) map[string]*topic {
 
 // topic is a channel or pattern with its subscribers at this node.
 type topic struct {
-	pattern     *glob.Pattern // of a patternTopic
+	isPattern   bool
 	subscribers map[Subscriber]subscription
 }
 
@@ -173,6 +173,7 @@ type Broker struct {
 
 	mu         sync.Mutex
 	topics     [TopicKinds]map[string]*topic
+	patterns   glob.Index              // the names of topics[PatternTopic]
 	topicsCost int                     // see topicName.cost
 	announcers map[string]*announcer   // by registered node
 	heard      map[string]linkPosition // the last message of each other node
@@ -210,9 +211,9 @@ func (h *Broker) Prepare(c Subscriber, kind TopicKind, name []byte) {
 func (h *Broker) prepareLocked(c Subscriber, name topicName) *topic {
 	t := h.topics[name.kind][name.name]
 	if t == nil {
-		t = &topic{subscribers: map[Subscriber]subscription{}}
-		if name.kind == PatternTopic {
-			t.pattern = glob.Compile([]byte(name.name))
+		t = &topic{subscribers: map[Subscriber]subscription{}, isPattern: name.kind == PatternTopic}
+		if t.isPattern {
+			h.patterns.Add(name.name)
 		}
 		h.topics[name.kind][name.name] = t
 		h.topicsCost += name.cost()
@@ -293,13 +294,20 @@ func (h *Broker) Unsubscribe(c Subscriber, kind TopicKind, name string, confirm 
 	if t := h.topics[kind][name]; t != nil {
 		delete(t.subscribers, c)
 		if len(t.subscribers) == 0 {
-			delete(h.topics[kind], name)
-			h.topicsCost -= topicName{kind, name}.cost()
+			h.removeLocked(topicName{kind, name})
 		}
 		h.noteChangeLocked(topicName{kind, name})
 		h.wakeAllLocked()
 	}
 	confirm()
+}
+
+func (h *Broker) removeLocked(name topicName) {
+	delete(h.topics[name.kind], name.name)
+	h.topicsCost -= name.cost()
+	if name.kind == PatternTopic {
+		h.patterns.Remove(name.name)
+	}
 }
 
 // Size returns how many topics of a kind have subscribers at this node.
@@ -347,21 +355,19 @@ func (h *Broker) spreadLocked(n Message) (receivers int64) {
 	if !n.reachesPatterns() {
 		return receivers
 	}
-	for name, t := range h.topics[PatternTopic] {
-		if t.pattern.Match(n.Channel) {
-			receivers += t.send(n, messageWords[PatternTopic], []byte(name), n.Channel, n.Message)
-		}
+	for name := range h.patterns.Matching(n.Channel) {
+		receivers += h.topics[PatternTopic][name].send(n, messageWords[PatternTopic], name, n.Channel, n.Message)
 	}
 	return receivers
 }
 
 func (t *topic) send(n Message, parts ...any) (receivers int64) {
-	text := wire.NewPush(parts...)
+	text := wire.NewMessage(n.Publisher, parts...)
 	for c, s := range t.subscribers {
 		if s.confirmed.IsZero() || !n.Audience.has(c) || n.Age > 0 && time.Since(s.confirmed) < n.Age {
 			continue
 		}
-		if t.pattern != nil && s.user.SkipsChannel(n.Channel) {
+		if t.isPattern && s.user.SkipsChannel(n.Channel) {
 			continue
 		}
 		if !s.user.Subscribes(n.Channel) {

@@ -27,7 +27,7 @@ type directory struct {
 	registered   time.Time
 	last         announcement // without its topics. Its Number is 0 before the first one
 	subscribers  [TopicKinds]map[string]int64
-	patterns     map[string]*glob.Pattern
+	patterns     glob.Index
 	filtered     time.Time // when the node last did not get a message
 	skipped      skippedFences
 }
@@ -69,7 +69,7 @@ func (d *directory) clearLocked() {
 	for kind := range d.subscribers {
 		d.subscribers[kind] = map[string]int64{}
 	}
-	d.patterns = map[string]*glob.Pattern{}
+	d.patterns = glob.Index{}
 }
 
 func (h *Broker) handleAnnouncement(from string, message []byte) (answer []byte, err error) {
@@ -120,13 +120,13 @@ func (d *directory) setLocked(t topicCount) {
 	if t.Subscribers == 0 {
 		delete(d.subscribers[t.Kind], name)
 		if t.Kind == PatternTopic {
-			delete(d.patterns, name)
+			d.patterns.Remove(name)
 		}
 		return
 	}
 	d.subscribers[t.Kind][name] = t.Subscribers
-	if t.Kind == PatternTopic && d.patterns[name] == nil {
-		d.patterns[name] = glob.Compile(t.Name)
+	if t.Kind == PatternTopic {
+		d.patterns.Add(name)
 	}
 }
 
@@ -187,10 +187,8 @@ func (d *directory) answerLocked(m Message) Answer {
 	}
 	count := d.subscribers[m.topicKind()][string(m.Channel)]
 	if m.reachesPatterns() {
-		for name, pattern := range d.patterns {
-			if pattern.Match(m.Channel) {
-				count += d.subscribers[PatternTopic][name]
-			}
+		for name := range d.patterns.Matching(m.Channel) {
+			count += d.subscribers[PatternTopic][name]
 		}
 	}
 	return Answer{Count: count}

@@ -258,7 +258,7 @@ func TestANodeWithTooManyTopicsGetsAllMessages(t *testing.T) {
 		in := c.node("n2").subscribe(PatternTopic, names...)
 		c.send(publication("room199"), 1, 1)
 		c.send(publication("other"), 0, 1)
-		if kept := len(c.node("n1").linkTo("n2").directory.patterns); kept != 0 {
+		if kept := c.node("n1").linkTo("n2").directory.patterns.Len(); kept != 0 {
 			t.Errorf("the directory keeps %d patterns", kept)
 		}
 		for _, name := range names[1:] {

@@ -38,12 +38,13 @@ type Session struct {
 	Since   time.Time
 	Account *budget.Account // the memory that the node holds for the connection
 	Time    *TimeLimit
+	Census  *Census // may be nil
 
 	ClusterPort bool // the client has connected to the port with the contract of Redis Cluster
 	PortIndex   int  // the position of that port in its range
 
 	LastCommand atomic.Pointer[command.Spec]
-	Blocked     atomic.Pointer[waiting.Waiter] // while a blocking command sleeps
+	Blocked     atomic.Pointer[waiting.Waiter] // while a blocking command sleeps, see SetBlocked
 	SawReplica  atomic.Bool                    // the last role that the node has reported to this client is that of a replica
 
 	Options    caller.Options // the user, the read level in effect, and the log indexes that the client has seen
@@ -135,8 +136,13 @@ func (s *Session) Label() Label {
 func (s *Session) Relabel(change func(*Label)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	watched := s.label.Watched > 0
 	change(&s.label)
-	s.subscribes.Store(s.label.Subscribes())
+	subscribed := s.subscribes.Swap(s.label.Subscribes())
+	if s.Census != nil {
+		recount(&s.Census.Subscribing, subscribed, s.label.Subscribes())
+		recount(&s.Census.Watching, watched, s.label.Watched > 0)
+	}
 }
 
 // User returns the user whose rights apply.
@@ -155,6 +161,9 @@ func (s *Session) LogIn(u *access.User) error {
 	s.Relabel(func(l *Label) { l.User = u.Name() })
 	return nil
 }
+
+// Subscribes reports whether the connection has subscriptions.
+func (s *Session) Subscribes() bool { return s.subscribes.Load() }
 
 // Proto returns the version of the protocol.
 func (s *Session) Proto() int { return s.label.Proto }

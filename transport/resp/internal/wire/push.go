@@ -5,12 +5,20 @@ import "github.com/ringraft/ringraft/internal/budget"
 // Push is an array that a client gets without having asked for it. Its parts are texts, numbers, lists of texts, and nil for nothing. Subscribers share
 // its memory.
 type Push struct {
+	IsMessage bool   // of a channel
+	Publisher uint64 // of a message that a client has published, or 0
+
 	parts  []any
 	texts  [4][]byte        // by version of the protocol
 	memory [2]budget.Shared // of the texts in RESP2 and RESP3
 }
 
 func NewPush(parts ...any) *Push { return &Push{parts: parts} }
+
+// NewMessage returns the push for a message of a channel.
+func NewMessage(publisher uint64, parts ...any) *Push {
+	return &Push{IsMessage: true, Publisher: publisher, parts: parts}
+}
 
 // NewStatusPush returns a push that is a status reply. line must have no line break.
 func NewStatusPush(line string) *Push {
