@@ -113,6 +113,11 @@ func (c *Caller) Do(ctx context.Context, o op.Op, opts Options) (res op.Result) 
 // doTxn is Do for an op.Txn. Its large variables stay off the stacks of other calls, of which thousands may be waiting.
 func (c *Caller) doTxn(ctx context.Context, o op.Op, opts Options) op.Result {
 	txn := o.(op.Txn)
+	if len(txn.Else) > 0 && c.stages(o) { // a node could send it in pieces, but clients and idempotent requests cannot
+		if err := txn.Check(c.Map().Limits()); err != nil {
+			return op.Fail(err)
+		}
+	}
 	if !c.Oversized(txn) || op.ReservationOf(txn.Compares) != 0 { // an executor's transaction is staged directly
 		if res := c.doOne(ctx, o, opts); res.Err != errSplit {
 			return res

@@ -56,7 +56,7 @@ func (c *call) takeBody() *problem {
 	}
 	held := c.hold(copies)
 	if !held {
-		return errNoMemory()
+		return c.errNoMemory()
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (c *call) readBody() ([]byte, *problem) {
 				size = min(size, int(length)+1)
 			}
 			if !c.hold(size) {
-				return nil, errNoMemory()
+				return nil, c.errNoMemory()
 			}
 			c.hold(-cap(b))
 			b = append(make([]byte, 0, size), b...)

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -43,6 +44,7 @@ type call struct {
 	place        chan struct{} // the channel in which it has a place
 	arrived      time.Time     // when all of the request was there
 	size         int           // bytes of memory that count for the client
+	shortage     error         // why hold has failed last; nil if the account has ended instead
 	encoded      int           // estimated size of the read values in JSON
 }
 
@@ -211,7 +213,7 @@ func (c *call) move(places chan struct{}) *problem {
 	select {
 	case places <- struct{}{}:
 	default:
-		return tooBusy("there are too many requests at once")
+		return tooBusy(fmt.Sprintf("there are too many requests at once: the limit is %d; try again", cap(places)))
 	}
 	if c.place != nil {
 		<-c.place

@@ -101,8 +101,10 @@ func (c *client) Read(p []byte) (int, error) {
 	if n > 0 && c.inHead() {
 		c.head.add(p[:n])
 		c.held.Set(headCost * c.head.bytes)
-		if c.head.lines > maxLines {
-			turnAway(c.Conn, &problem{status: http.StatusRequestHeaderFieldsTooLarge, kind: "too-large", detail: fmt.Sprintf("the request has more than %d headers", maxLines-1)})
+		if why := c.head.excess(); why != "" {
+			sendProblem(c.Conn, &problem{status: http.StatusRequestHeaderFieldsTooLarge, kind: "too-large", detail: why})
+			stream.Linger(c.Conn) // the client is still sending, and a reset would take the answer from it
+			_ = c.Conn.Close()
 			return 0, io.EOF
 		}
 	}
@@ -131,6 +133,7 @@ func (c *client) inHead() bool {
 // head counts the request line and headers that have arrived.
 type head struct {
 	bytes int // may include the first bytes of the body
+	own   int // bytes without those
 	lines int
 	line  int  // bytes in the last line
 	whole bool // the headers are complete
@@ -139,9 +142,11 @@ type head struct {
 func (h *head) add(b []byte) {
 	h.bytes += len(b)
 	for _, c := range b {
-		switch {
-		case h.whole:
+		if h.whole {
 			return
+		}
+		h.own++
+		switch {
 		case c == '\n' && h.line > 0:
 			h.lines, h.line = h.lines+1, 0
 		case c == '\n':
@@ -150,6 +155,17 @@ func (h *head) add(b []byte) {
 			h.line++
 		}
 	}
+}
+
+// excess names the limit that the headers exceed, or returns "".
+func (h *head) excess() string {
+	switch {
+	case h.lines > maxLines:
+		return fmt.Sprintf("the request has more than %d headers", maxLines-1)
+	case h.own > maxHeader:
+		return fmt.Sprintf("the request line and the headers have more than %d bytes, the limit", maxHeader)
+	}
+	return ""
 }
 
 // CloseWrite closes a connection whose client may still be sending. It keeps reading for a moment,
@@ -222,10 +238,14 @@ func crowded(why string) *problem {
 	return &problem{status: http.StatusServiceUnavailable, kind: "crowded", detail: why}
 }
 
-// turnAway sends an error and closes the connection. This does not block: nothing else was written,
-// so the socket accepts the few bytes. The deadline is for other kinds of connections.
+// turnAway sends an error and closes the connection.
 func turnAway(conn net.Conn, p *problem) {
 	defer conn.Close()
+	sendProblem(conn, p)
+}
+
+// sendProblem does not block: nothing else was written, so the socket accepts the few bytes. The deadline is for other kinds of connections.
+func sendProblem(conn net.Conn, p *problem) {
 	if conn.SetWriteDeadline(time.Now().Add(100*time.Millisecond)) != nil {
 		return
 	}

@@ -93,7 +93,7 @@ func (c *call) command(doc commandDocument) (answer, *problem) {
 	case held:
 		ans, p = c.readAnswer(document.NewAnswer(a, res.Version))
 	default:
-		p = errNoMemory()
+		p = c.errNoMemory()
 	}
 	ans.version = res.Version
 	return ans, p

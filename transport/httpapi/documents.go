@@ -21,7 +21,7 @@ func withDocument[T any](serve func(c *call, doc T) (answer, *problem)) func(*ca
 		if wrong, ok := errors.AsType[*strictjson.FieldError](err); ok {
 			return answer{}, invalid(cmp.Or(wrong.Field, "body"), "%s", wrong.Reason)
 		} else if errors.Is(err, strictjson.ErrNoRoom) {
-			return answer{}, errNoMemory()
+			return answer{}, c.errNoMemory()
 		} else if err != nil {
 			return answer{}, badRequest("body", "%v", err)
 		}

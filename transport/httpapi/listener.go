@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"net"
 	"net/http"
 	"sync"
@@ -38,7 +39,7 @@ func (l *listener) Accept() (net.Conn, error) {
 			return c, nil
 		}
 		c.account.Close()
-		turnAway(conn, crowded("there are too many connections"))
+		turnAway(conn, crowded(fmt.Sprintf("there are too many connections: the limit is %d", l.places.Limit())))
 	}
 }
 

@@ -181,7 +181,7 @@ func (c *call) showLock() (answer, *problem) {
 	doc := placesDocument{Places: []placeDocument{}}
 	for _, h := range all {
 		if !c.holdShown(h.Owner) {
-			return answer{}, errNoMemory()
+			return answer{}, c.errNoMemory()
 		}
 		doc.Places = append(doc.Places, newPlace(h))
 	}
@@ -204,7 +204,7 @@ func (c *call) listLocks() (answer, *problem) {
 			return answer{}, trouble(err)
 		}
 		if !c.holdShown(l.Name, l.Owner) {
-			return answer{}, errNoMemory()
+			return answer{}, c.errNoMemory()
 		}
 		if doc.Locks = append(doc.Locks, namedPlaceDocument{document.NewKey([]byte(l.Name)), newPlace(l.Holder)}); len(doc.Locks) == op.MaxKeys {
 			break

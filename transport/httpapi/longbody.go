@@ -30,7 +30,7 @@ func (c *call) readLongBody(length int) ([]byte, *problem) {
 	}
 	held := c.hold(length)
 	if !held {
-		return nil, errNoMemory()
+		return nil, c.errNoMemory()
 	}
 	return body, nil
 }
@@ -52,7 +52,7 @@ func (c *call) bodyProblem(err error) *problem {
 	case isShortage:
 		return tooBusy(err.Error())
 	case c.client.account.Ended():
-		return errNoMemory()
+		return c.errNoMemory()
 	}
 	return &problem{status: http.StatusBadRequest, kind: "body", detail: "the body did not arrive: " + err.Error()}
 }

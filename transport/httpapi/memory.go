@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
 	"unicode/utf8"
 
@@ -12,14 +13,25 @@ import (
 // The memory of a request counts for its client: headers and bodies while they arrive, decoded
 // documents, results, and answers until they are sent.
 
-const noMemory = "the memory that the node has for its clients is used up; try again, or send and ask for less at once"
+// noMemory says why hold has failed.
+func (c *call) noMemory() string {
+	if c.shortage != nil {
+		return c.shortage.Error()
+	}
+	limit := ""
+	if memory := c.server.cfg.Memory; memory != nil {
+		limit = fmt.Sprintf(": the limit is %d bytes", memory.Limit())
+	}
+	return "the memory that the node has for its clients is used up" + limit + "; try again, or send and ask for less at once"
+}
 
-func errNoMemory() *problem { return tooBusy(noMemory) }
+func (c *call) errNoMemory() *problem { return tooBusy(c.noMemory()) }
 
 // hold counts n more bytes for the client until the answer is sent. It returns false if there is no
 // memory for them. Large amounts wait until there is memory. Small requests are served meanwhile.
 func (c *call) hold(n int) bool {
 	if err := c.client.held.Await(c.size + n); err != nil {
+		c.shortage = err
 		return false
 	}
 	c.size += n
@@ -74,7 +86,7 @@ func (c *call) holdResult(res op.Result) op.Result {
 		c.encoded += jsonSize(it.Value)
 	}
 	if !c.hold(size) {
-		return op.Fail(op.Unavailable(noMemory))
+		return op.Fail(op.Unavailable("%s", c.noMemory()))
 	}
 	return res
 }
@@ -110,14 +122,14 @@ const largeAnswer = 256 << 10
 func (c *call) readAnswer(v any) (answer, *problem) {
 	held := c.hold(2 * c.encoded) // first: whoever has the memory may be waiting for an encoder
 	if !held {
-		return answer{}, errNoMemory()
+		return answer{}, c.errNoMemory()
 	}
 	if c.encoded >= largeAnswer {
 		select {
 		case c.server.encoders <- struct{}{}:
 			defer func() { <-c.server.encoders }()
 		case <-c.client.over:
-			return answer{}, errNoMemory()
+			return answer{}, c.errNoMemory()
 		}
 	}
 	return jsonAnswer(http.StatusOK, v), nil

@@ -54,7 +54,7 @@ func (c *call) takeEvents(doc takeEventsDocument) (answer, *problem) {
 	ans := takenEventsDocument{Events: []outboxEventDocument{}, Receipt: taken.Receipt}
 	for _, e := range taken.Events {
 		if !c.holdShown(e.Key, string(e.Body)) {
-			return answer{}, errNoMemory() // they come again after the lease
+			return answer{}, c.errNoMemory() // they come again after the lease
 		}
 		ans.Events = append(ans.Events, outboxEventDocument{
 			ID: e.ID, KeyField: document.NewKey([]byte(e.Key)), ValueField: document.NewValue(e.Body),
@@ -84,7 +84,7 @@ func (c *call) listOutboxes() (answer, *problem) {
 			return answer{}, trouble(err)
 		}
 		if !c.holdShown(name) {
-			return answer{}, errNoMemory()
+			return answer{}, c.errNoMemory()
 		}
 		if doc.Outboxes = append(doc.Outboxes, document.NewKey([]byte(name))); len(doc.Outboxes) == op.MaxKeys {
 			break

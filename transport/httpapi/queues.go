@@ -97,7 +97,7 @@ func (c *call) listQueues() (answer, *problem) {
 			return answer{}, trouble(err)
 		}
 		if !c.holdShown(s.Name) {
-			return answer{}, errNoMemory()
+			return answer{}, c.errNoMemory()
 		}
 		if doc.Queues = append(doc.Queues, newQueue(s)); len(doc.Queues) == op.MaxKeys {
 			break
@@ -259,7 +259,7 @@ func (c *call) listJobs() (answer, *problem) {
 	for _, j := range page {
 		shown, ok := c.shownJob(&j.Attempt)
 		if !ok {
-			return answer{}, errNoMemory()
+			return answer{}, c.errNoMemory()
 		}
 		s := storedDocument{claimedDocument: shown, Worker: j.Worker}
 		if s.Token = 0; !j.Due.IsZero() { // only its worker may settle it

@@ -108,14 +108,14 @@ func severalKeys() []resource {
 		{path: "/-/set", actions: []action{
 			{
 				method: http.MethodPost, id: "setMany", summary: "Put several values, all or none of them.",
-				headers: writeHeaders(), writes: true, takes: "Pairs", gives: "Versions",
+				headers: writeHeaders(), writes: true, takes: "Pairs", gives: "Versions", large: true,
 				statuses: writeStatuses(200), serve: withDocument((*call).setMany),
 			},
 		}},
 		{path: "/-/delete", actions: []action{
 			{
 				method: http.MethodPost, id: "deleteMany", summary: "Remove several keys, all or none of them.",
-				headers: writeHeaders(), writes: true, takes: "Keys", gives: "Deleted",
+				headers: writeHeaders(), writes: true, takes: "Keys", gives: "Deleted", large: true,
 				statuses: writeStatuses(200), serve: withDocument((*call).deleteMany),
 			},
 		}},

@@ -42,7 +42,7 @@ func (c *call) listSagas() (answer, *problem) {
 			continue
 		}
 		if !c.holdSaga(s) {
-			return answer{}, errNoMemory()
+			return answer{}, c.errNoMemory()
 		}
 		if doc.Sagas = append(doc.Sagas, s.Document()); len(doc.Sagas) == op.MaxKeys {
 			break
@@ -67,7 +67,7 @@ func (c *call) showSaga() (answer, *problem) {
 		return answer{}, sagaTrouble(err)
 	}
 	if !c.holdSaga(s) {
-		return answer{}, errNoMemory()
+		return answer{}, c.errNoMemory()
 	}
 	return c.readAnswer(s.Document())
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/internal/sys/defaults"
 	"github.com/ringraft/ringraft/internal/usage"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -86,9 +87,9 @@ func (cfg Config) withDefaults() (Config, error) {
 	)
 }
 
-// maxHeader bounds a request's line and headers, in bytes: the longest key, or one of op.MaxKey bytes that
-// are all percent-encoded, and a session token of a thousand groups.
-const maxHeader = 64 << 10
+// maxHeader bounds a request's line and headers, in bytes. It has room for the longest key, percent-encoded in the path and in the query, and
+// for a session token of a thousand groups.
+const maxHeader = 2*3*op.MaxLongKey + 64<<10
 
 // Server serves HTTP/1.1 on a listener.
 type Server struct {

@@ -111,8 +111,9 @@ func TestHeadersHaveALimit(t *testing.T) {
 	f := startFront(t, Config{})
 	c := f.dial()
 	r := c.send("OPTIONS", "/k", "", "X: "+strings.Repeat("x", 2*maxHeader))
-	if r.status != http.StatusRequestHeaderFieldsTooLarge {
-		t.Errorf("%+v", r)
+	r.wantProblem(t, http.StatusRequestHeaderFieldsTooLarge, "too-large")
+	if !strings.Contains(r.body, "262144 bytes") {
+		t.Errorf("%s names no limit", r.body)
 	}
 }
 

@@ -76,7 +76,7 @@ func (c *call) watch() (answer, *problem) {
 	doc := eventsDocument{Events: []eventDocument{}, Next: next}
 	for _, e := range events {
 		if !c.holdShown(e.Key, string(e.Value.Bytes)) {
-			return answer{}, errNoMemory()
+			return answer{}, c.errNoMemory()
 		}
 		doc.Events = append(doc.Events, newEvent(e))
 	}
@@ -106,7 +106,7 @@ func (c *call) stream(key, from string, opts []api.WatchOption) (answer, *proble
 	defer c.server.streams.enter(end)()
 	c.client.enter(streaming)
 	if !c.hold(streamBuffer + followCost*len(c.server.cfg.Cluster.Map().Groups)) {
-		return answer{}, errNoMemory()
+		return answer{}, c.errNoMemory()
 	}
 	control, h := http.NewResponseController(c.out), c.out.Header()
 	h.Set("Content-Type", eventStream)

@@ -35,7 +35,7 @@ func (c *call) begin(doc beginDocument) (answer, *problem) {
 	ans := workDocument{Done: w.Done, Token: w.Token, Again: w.Again}
 	if w.Done {
 		if !c.holdShown(string(w.Result)) {
-			return answer{}, errNoMemory()
+			return answer{}, c.errNoMemory()
 		}
 		ans.ValueField = new(document.NewValue(w.Result))
 	}

@@ -1,6 +1,8 @@
 package resp
 
 import (
+	"fmt"
+	"io"
 	"strings"
 	"testing"
 )
@@ -40,4 +42,20 @@ func TestFunctionsAreTheSameAtAllFronts(t *testing.T) {
 	a.want("FCALL one 1 n 1", ":10")
 	a.want("FUNCTION DELETE one", "+OK")
 	b.want("FCALL one 1 n 1", "-ERR Function not found")
+}
+
+func TestTooManyLibrariesAreRefusedAsSuch(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.want("CONFIG SET max-value-bytes 4096", "+OK")
+	for i, want := range []string{"l0", "-ERR all function libraries together would have 6"} {
+		text := fmt.Sprintf("#!lua name=l%d\nredis.register_function('f%d', function() end) --%s", i, i, strings.Repeat("x", 3000))
+		if _, err := io.WriteString(c.conn, bulks("FUNCTION", "LOAD", text)); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.read(); !strings.HasPrefix(got, want) {
+			t.Errorf("library %d: %s, want %s…", i, got, want)
+		}
+	}
+	c.wantPrefix("FCALL f1 0", "-ERR Function not found")
 }

@@ -3,6 +3,7 @@ package functions
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -192,6 +193,9 @@ func (s *Store) changeLibraries(client *session.Session, change func(ctx context
 		if slices.Equal(l.texts, latest.texts) {
 			return nil
 		}
+		if err := s.checkSize(l.texts); err != nil {
+			return err
+		}
 		stored, err := s.storeLibraries(ctx, l.texts, latest.version)
 		switch {
 		case stored || err != nil:
@@ -200,4 +204,18 @@ func (s *Store) changeLibraries(client *session.Session, change func(ctx context
 			return wire.Error("TRYAGAIN others have changed the libraries each time this was tried")
 		}
 	}
+}
+
+// checkSize refuses libraries that do not fit into their record.
+func (s *Store) checkSize(texts []string) error {
+	size := len(op.EncodeDetail(texts))
+	limit := s.cfg.Cluster.Map().Limits().MaxValue
+	if size <= limit {
+		return nil
+	}
+	remedy := "delete some with FUNCTION DELETE"
+	if limit < op.MaxValueLimit {
+		remedy += ", or raise max-value-bytes"
+	}
+	return wire.LimitError(fmt.Sprintf("ERR all function libraries together would have %d bytes, and the limit is %d; %s", size, limit, remedy))
 }
