@@ -62,6 +62,8 @@ type NodeStatus struct {
 	Witness bool `codec:"witness,omitempty"`
 	// MissingPorts says by how many ports its range for Redis Cluster clients is too small.
 	MissingPorts int `codec:"missing_ports,omitempty"`
+	// DataInMemory says that its data directory is in memory, as in a tmpfs. Disk is then a part of ProcessMemory.
+	DataInMemory bool `codec:"data_in_memory,omitempty"`
 }
 
 // ClockStatus compares the clocks, in ms. Differences under 2 s count as 0. See docs/decisions/0108-cluster-time.md.

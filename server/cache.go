@@ -10,7 +10,7 @@ import (
 // volumeRoom returns placement.Node.VolumeRoom, or 0 without a disk.
 func (n *Node) volumeRoom() int64 {
 	disk, measured := n.store.(interface{ DiskSize() int64 })
-	if !measured || disk.DiskSize() == 0 {
+	if !measured || disk.DiskSize() == 0 || n.cfg.fileBound() > 0 { // the share of records fits that bound
 		return 0
 	}
 	return min(sizing.VolumeRoom(disk.DiskSize(), n.cfg.MinFree), placement.MaxCapacity)

@@ -24,6 +24,7 @@ func (n *Node) describe(s *op.NodeStatus) {
 	n.countRequests(s)
 	s.RSS = residentBytes()
 	s.ProcessMemory = n.cfg.ProcessMemory
+	s.DataInMemory = n.cfg.memoryVolume > 0
 	if dir, onDisk := n.store.(*storage.Dir); onDisk {
 		free, _ := dir.Free()
 		s.Disk = op.Usage{Used: dir.DiskSize() - free, Limit: dir.DiskSize()}

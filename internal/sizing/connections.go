@@ -6,7 +6,7 @@ func (s Shares) ForSockets() int64 { return 8*mib + s.Total/64 }
 // SocketLimit returns how many bytes these buffers may really have, while the Go runtime has so many.
 func (s Shares) SocketLimit(runtime int64) int64 {
 	const codeAndMargin = 48 * mib
-	return max(s.Total-runtime-codeAndMargin, 2*s.ForSockets())
+	return max(s.Total-s.Files-runtime-codeAndMargin, 2*s.ForSockets())
 }
 
 // ForConnections returns the bytes for connections beyond those that Clients covers: a part of Working, and what the records leave. Open

@@ -12,6 +12,7 @@ type Shares struct {
 	Feed      int64 // the part of Working for watches
 	LogIndex  int64 // the part of Working for the indexes of the logs
 	LogCache  int64 // the part of Working for the newest log entries
+	Files     int64 // for a data directory in memory, see WithFiles
 	Records   int64 // the rest
 }
 
@@ -69,7 +70,7 @@ func (s Shares) UsualRoom(mean int64) int64 {
 // during a collection.
 func (s Shares) Ceiling() int64 {
 	margin := s.Total/32 + min(36*mib+s.Total/8, 96*mib)
-	return max(s.Total-margin, s.Total/2)
+	return max(s.Total-margin-s.Files, (s.Total-s.Files)/2)
 }
 
 // HeapLimit returns Go's soft memory limit for a node whose records take held bytes. It is above the Ceiling only if the records are too

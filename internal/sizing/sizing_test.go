@@ -119,3 +119,19 @@ func TestNoSizeHoldsLessThanInRelease14(t *testing.T) {
 		}
 	}
 }
+
+func TestFilesInMemoryComeOutOfTheShareOfRecords(t *testing.T) {
+	for _, total := range []int64{256 * mib, 1024 * mib, 65536 * mib} {
+		onDisk := Divide(total, 0)
+		s := onDisk.WithFiles(1 << 50)
+		if s.Records+s.Files != onDisk.Records || s.Files < volumeCopies*s.Records+15*mib || s.Records < onDisk.Records/5 {
+			t.Errorf("%d MiB: %+v", total/mib, s)
+		}
+		if s.Ceiling()+s.Files > onDisk.Ceiling() {
+			t.Errorf("%d MiB: the heap may have %d bytes beside %d of files", total/mib, s.Ceiling(), s.Files)
+		}
+		if small := onDisk.WithFiles(10 * mib); small.Records != onDisk.Records-10*mib || onDisk.WithFiles(0) != onDisk {
+			t.Errorf("%d MiB with a small volume: %+v", total/mib, small)
+		}
+	}
+}

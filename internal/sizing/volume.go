@@ -14,3 +14,16 @@ func VolumeRoom(size, minFree int64) int64 {
 	room := (size - minFree - logReserve) / volumeCopies
 	return max(room/leastVolumeRoom, 1) * leastVolumeRoom
 }
+
+// mostFileReserve is what a data directory needs beside the copies of the records, with the usual --min-free.
+const mostFileReserve = 64*mib + logReserve
+
+// WithFiles returns the shares of a node whose data directory is on a file system in memory, of so many bytes. Linux charges these files to
+// the process's cgroup, and cannot drop them. So the records leave room for their copies there. A size of 0 changes nothing.
+func (s Shares) WithFiles(volume int64) Shares {
+	reserve := min(s.Records/8, mostFileReserve)
+	records := (s.Records - reserve) / (1 + volumeCopies)
+	s.Files = min(s.Records-records, volume)
+	s.Records -= s.Files
+	return s
+}

@@ -35,6 +35,9 @@ type diskRoom struct {
 	tight atomic.Bool // it is not roomy
 	full  atomic.Bool // it takes no writes of clients
 
+	largest atomic.Int64 // bytes of the largest state
+	bounded bool         // see memoryfiles.go; it never changes
+
 	spares spareSegments
 }
 
@@ -56,6 +59,7 @@ func (h *Host) checkDisk(open []*Replica) {
 	growth := h.snapshots.logs.perSecond()
 	needed := largest + largest/2 + diskMargin + marginSeconds*growth
 	left := h.room().Writes
+	h.disk.largest.Store(largest)
 	h.disk.short.Store(left < needed)
 	h.disk.full.Store(left < 0)
 	disk, reuses := h.cfg.Store.(reusingStore)

@@ -131,6 +131,7 @@ func NewHost(cfg HostConfig) *Host {
 // Start connects the host to other nodes, and starts its work.
 func (h *Host) Start(network Network) {
 	h.network = network
+	h.disk.bounded = hasBoundedFiles(h.cfg.Store)
 	h.patience.tick() // so that the next tick finds a pause before it
 	h.work.Start(h.beat)
 	h.work.Start(h.checkTimeouts)

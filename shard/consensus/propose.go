@@ -54,6 +54,9 @@ type Result struct {
 // Propose passes a command to Raft. It calls then with the result, on another goroutine. After the
 // replica is closed, then may never be called. Commands are applied in the order of the calls.
 func (r *Replica) Propose(command []byte, then func(Result)) {
+	if r.stateBytes != nil {
+		r.host.awaitRoomForFiles(r.ctx, len(command))
+	}
 	future := r.raft.Apply(command, WriteTimeout)
 	r.host.workers.Go(func() { then(r.result(future)) })
 }

@@ -33,6 +33,7 @@ type snapshotPace struct {
 
 	pace        pace.Pace
 	writing     atomic.Int32
+	written     atomic.Int64              // about how many bytes those have so far
 	urgentUntil atomic.Pointer[time.Time] // all snapshots hurry, since they share the pace
 }
 
@@ -41,7 +42,9 @@ func (p *snapshotPace) persist(ctx context.Context, s raft.FSMSnapshot, state in
 	p.writing.Add(1)
 	defer p.writing.Add(-1)
 	var checked time.Time
-	return p.preserved.persist(s, &stoppingSink{sink, ctx.Err, state}, func(n int) {
+	counted := &progressSink{SnapshotSink: sink, total: &p.written}
+	defer func() { p.written.Add(-counted.own) }()
+	return p.preserved.persist(s, &stoppingSink{counted, ctx.Err, state}, func(n int) {
 		now := time.Now()
 		if now.Sub(checked) >= growthPeriod/2 {
 			checked = now
@@ -99,6 +102,19 @@ type pacedSink struct {
 
 func (s pacedSink) Write(b []byte) (int, error) {
 	s.wait(len(b))
+	return s.SnapshotSink.Write(b)
+}
+
+// progressSink adds the bytes of a snapshot to a total.
+type progressSink struct {
+	raft.SnapshotSink
+	total *atomic.Int64
+	own   int64
+}
+
+func (s *progressSink) Write(b []byte) (int, error) {
+	s.own += int64(len(b))
+	s.total.Add(int64(len(b)))
 	return s.SnapshotSink.Write(b)
 }
 

@@ -31,10 +31,13 @@ type Config struct {
 	// MinFree is how many bytes must be free on the disk for Full to return nil; 0
 	// for 64 MiB.
 	MinFree int64
+	// MaxBytes bounds the files of a directory in memory, as if its disk had that size. MinFree is then at most a sixteenth of it.
+	// Deletes and snapshots may exceed it, see Room. 0 is no bound.
+	MaxBytes int64
 	// CacheBytes is how much memory the newest log entries take, bookkeeping included; 0 for 16 MiB.
 	CacheBytes int
 
-	segmentBytes int // see [sharedlog.Config]; only tests change it
+	segmentBytes int // see [sharedlog.Config]; it follows MaxBytes, unless a test has set it
 }
 
 // withDefaults returns c with the zero values replaced.
@@ -58,6 +61,10 @@ func (c Config) withDefaults() (Config, error) {
 		defaults.Set("MinFree", &c.MinFree, 64<<20),
 	); err != nil {
 		return c, fmt.Errorf("storage: %w", err)
+	}
+	if c.MaxBytes > 0 {
+		c.MinFree = min(c.MinFree, c.MaxBytes/16)
+		c.segmentBytes = cmp.Or(c.segmentBytes, int(min(max(c.MaxBytes/64>>20, 1), 16))<<20)
 	}
 	return c, nil
 }

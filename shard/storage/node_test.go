@@ -61,7 +61,7 @@ func TestFullWhenLessIsFreeThanMustBe(t *testing.T) {
 		min  int64
 		full bool
 	}{{1, false}, {math.MaxInt64, true}} {
-		s, err := newSpace(t.TempDir(), tc.min)
+		s, err := newSpace(t.TempDir(), tc.min, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

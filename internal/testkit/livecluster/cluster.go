@@ -6,12 +6,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/sizing"
 	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/suite"
 	"github.com/ringraft/ringraft/internal/testkit/testhash"
@@ -69,7 +71,7 @@ func New(t *testing.T, n int, flags ...string) *Cluster {
 		WaitForTurn(t)
 	}
 	c := &Cluster{T: t}
-	nodes, err := cluster.Nodes("", t.TempDir(), cluster.OwnHost(), n, append(commonFlags(), flags...)...)
+	nodes, err := cluster.Nodes("", dataRoot(t, flags), cluster.OwnHost(), n, append(commonFlags(), flags...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,6 +83,24 @@ func New(t *testing.T, n int, flags ...string) *Cluster {
 	}
 	t.Cleanup(c.End)
 	return c
+}
+
+// dataRoot returns the directory for the nodes' files. It is on a disk for nodes with --memory: files in memory would take most of that.
+func dataRoot(t *testing.T, flags []string) string {
+	t.Helper()
+	if !slices.Contains(flags, "--memory") || sizing.MemoryVolume(os.TempDir()) == 0 {
+		return t.TempDir()
+	}
+	dir, err := os.MkdirTemp("/var/tmp", "ringraft-test-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
 }
 
 // ServerArgs returns the arguments that start a node with the members in init.

@@ -170,6 +170,7 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 	}
 	found = append(found, overcommitted(m)...)
 	found = append(found, smallDisks(answer)...)
+	found = append(found, filesInMemory(answer)...)
 	found = append(found, cacheFindings(m, answer)...)
 	evicted := map[uint64]bool{}
 	for _, n := range answer {
@@ -182,6 +183,21 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 				evicted[r.Group] = true
 				add("group %d is full and is evicting records: if you need them, %s", r.Group, transfer.CapacityAdvice(m))
 			}
+		}
+	}
+	return found
+}
+
+// filesInMemory names the nodes whose data directory is in memory.
+func filesInMemory(nodes []op.NodeStatus) (found []string) {
+	for _, n := range nodes {
+		switch {
+		case !n.DataInMemory:
+		case n.ProcessMemory == 0:
+			found = append(found, fmt.Sprintf("the data directory of %s is in memory, and nothing bounds its files: set --memory, or move --data to a disk", n.Node))
+		default:
+			found = append(found, fmt.Sprintf("the data directory of %s is in memory, so its files get %s of --memory: move --data to a disk, and more keys fit",
+				n.Node, bytesize.Format(n.Disk.Limit)))
 		}
 	}
 	return found

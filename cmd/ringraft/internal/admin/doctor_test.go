@@ -39,6 +39,14 @@ func TestTheDoctorFinds(t *testing.T) {
 			nodes[2].Replicas[0].Bytes = 500
 			nodes[2].Disk = op.Usage{Used: 1600, Limit: 2000}
 		}, "the disk of n3 has 400"},
+		"files in memory": {func(_ *placement.Map, nodes []op.NodeStatus) {
+			nodes[1].DataInMemory = true
+			nodes[1].ProcessMemory = 256 << 20
+			nodes[1].Disk.Limit = 96 << 20
+		}, "the data directory of n2 is in memory, so its files get 96"},
+		"unbounded files in memory": {func(_ *placement.Map, nodes []op.NodeStatus) {
+			nodes[1].DataInMemory = true
+		}, "the data directory of n2 is in memory, and nothing bounds its files"},
 		"evictions":        {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[0].Replicas[0].Evicted = 5 }, "group 1 is full and is evicting records"},
 		"protected memory": {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[0].Replicas[0].Protected = 950 }, "group 1 will soon reject writes"},
 	} {

@@ -30,7 +30,7 @@ type starter func(server.Config) (*server.Node, error)
 // concerns the whole process: it keeps the garbage collector's limit if ownLimit is set, and has the
 // node take snapshots when SIGUSR1 comes. A signal in reload makes it read its certificates.
 func runNode(ctx context.Context, cfg server.Config, start starter, ownLimit bool, reload <-chan os.Signal) error {
-	shares := sizing.Divide(cfg.ProcessMemory, cfg.ClientMemory)
+	shares := sizing.Divide(cfg.ProcessMemory, cfg.ClientMemory).WithFiles(sizing.MemoryVolume(cfg.Data))
 	if cfg.Witness {
 		shares = shares.ForWitness()
 	}
