@@ -12,7 +12,7 @@ var reuseFaults = []fault{
 	},
 	{
 		name: "keptcell", what: "The executor keeps a value of the cache after it has released the read lock.",
-		edits: []edit{{`= bytes.Clone(s.found.Value), n`, `= s.found.Value, len(bytes.Clone(s.found.Value))`}},
+		edits: []edit{{`s.found.Value = bytes.Clone(s.found.Value)`, `_ = bytes.Clone(s.found.Value)`}},
 		nets:  []net{{"TestPipelinesOverSharedKeysRunAsInRedis"}},
 		tags:  "poison",
 	},
