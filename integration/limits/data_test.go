@@ -42,7 +42,7 @@ func dataProbes() map[string][]probe {
 		}}},
 		"duration of a command, transaction or script": {{cost: vast, check: outlast(8000)}},
 		"duration of a long command":                   {{cost: vast, check: outlast(50_000)}},
-		"one input of a union, intersection, difference or `SORT`": {{cost: huge, forms: allForms, overhead: mib, try: func(c *session, n int) error {
+		"input of `SORT`": {{cost: huge, forms: allForms, overhead: mib, try: func(c *session, n int) error {
 			c.fillList(n, mib)
 			return c.try("SORT", key, "ALPHA", "LIMIT", 0, 1)
 		}}},
