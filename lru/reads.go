@@ -33,6 +33,9 @@ func (s *Search) NoteRead() (first bool) {
 	return first
 }
 
+// WasRead reports whether the item that was found has been read since it last moved.
+func (s *Search) WasRead() bool { return s.cache.readMarks.of(s.found) != 0 }
+
 // ForgetRead undoes NoteRead.
 func (c *Cache) ForgetRead(slot uint16, key []byte) { c.readMarks.clear(c.find(slot, key)) }
 
@@ -51,9 +54,23 @@ func (c *Cache) ReadProgress() ReadProgress {
 // CollectReads offers the keys that were read, at positions from one to before another. A key that take has accepted is not offered again.
 // CollectReads stops at the first that take refuses, and returns the position at which to continue.
 func (c *Cache) CollectReads(from, to uint32, onlyOld bool, take func(key []byte) bool) (next uint32) {
+	return c.collectReads(from, to, func(i uint32) bool { return !onlyOld || c.old(c.nodes.at(i)) }, take)
+}
+
+// CollectOldReads is CollectReads for old items, and for the young ones that urgent names. It is asked about all but those of kind 0.
+func (c *Cache) CollectOldReads(from, to uint32, urgent func(Ref) bool, take func(key []byte) bool) (next uint32) {
+	isDue := func(i uint32) bool {
+		n := c.nodes.at(i)
+		isUrgent := n.kind() != 0 && urgent(c.ref(i))
+		return isUrgent || c.old(n)
+	}
+	return c.collectReads(from, to, isDue, take)
+}
+
+func (c *Cache) collectReads(from, to uint32, isDue func(node uint32) bool, take func(key []byte) bool) (next uint32) {
 	end := min(to, c.numbers.length)
 	for i := c.readMarks.nextUncollected(from, end); i < end; i = c.readMarks.nextUncollected(i+1, end) {
-		if onlyOld && !c.old(c.nodes.at(i)) {
+		if !isDue(i) {
 			continue
 		}
 		taken := take(c.key(i))
@@ -63,6 +80,18 @@ func (c *Cache) CollectReads(from, to uint32, onlyOld bool, take func(key []byte
 		c.readMarks.add(i, collected)
 	}
 	return to
+}
+
+// SampleReads visits up to so many evenly spread positions. It shows the items of clients there, and whether each was read since it last
+// moved. It returns for how many positions one stands.
+func (c *Cache) SampleReads(positions uint32, visit func(r Ref, read bool)) (stride uint32) {
+	stride = (c.numbers.length/positions + 1) | 1 // odd, because keys of two sorts often alternate
+	for i := uint32(0); i < c.numbers.length; i += stride {
+		if c.holds(i) && c.nodes.at(i).kind() <= OwnKinds {
+			visit(c.ref(i), c.readMarks.of(i) != 0)
+		}
+	}
+	return stride
 }
 
 // RepeatReads lets CollectReads offer all keys again that have not moved since their read.

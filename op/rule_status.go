@@ -86,6 +86,8 @@ type RuleReport struct {
 	Learning     []string `codec:"learning,omitempty" json:"-"`
 	// Forecast is a leader's part of "ringraft forecast", in an internal format.
 	Forecast []byte `codec:"forecast,omitempty" json:"-"`
+	// Recency says when a leader's records were last used, in an internal format. Only groups that lend each other memory need that.
+	Recency []byte `codec:"recency,omitempty" json:"-"`
 }
 
 // All returns the rules. r may be nil.

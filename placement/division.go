@@ -3,6 +3,8 @@ package placement
 import (
 	"math"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/recency"
 )
 
 // This file plans how the parts of a split group divide its memory and its quotas, see shares.go. Each part gets what it holds, and some
@@ -30,6 +32,8 @@ type Usage struct {
 	Staged int64
 	// Held is the memory that Bytes take, as allocated. 0 is unknown.
 	Held int64
+	// Recency says when the bytes that can be evicted were last used.
+	Recency recency.Report
 }
 
 // NextDivision returns the division that is due, if there is one.

@@ -1,5 +1,7 @@
 package placement
 
+import "github.com/ringraft/ringraft/internal/recency"
+
 // This file divides the free memory of one node, or the free part of one quota, among the groups that need more than their shares.
 
 const (
@@ -20,6 +22,8 @@ type account struct {
 	kept     float64 // the part of used that is never evicted
 	measured bool    // otherwise used is an estimate
 	planned  float64 // the lowest limit that a pool has allowed
+
+	uses recency.Summary // of what is not kept
 }
 
 // loanPool has accounts whose records must fit into the sum of their shares.
@@ -27,24 +31,36 @@ type loanPool struct {
 	accounts   []*account
 	unassigned float64 // memory of a node beyond these shares
 	reserve    float64 // see loanReserve
+	byUse      bool    // the accounts with the oldest keys give way
 }
 
 // guarantees returns what each account can use whatever the others do. That is its share, unless borrowed memory holds records that
-// cannot be evicted. unassigned is what these leave of the pool's.
+// cannot be evicted, or that are in use (warmloans.go). unassigned is what these leave of the pool's.
 func (p loanPool) guarantees() (guaranteed []float64, unassigned float64) {
-	excessOf := func(a *account) float64 { return max(a.kept-a.share, 0) }
-	availableOf := func(a *account) float64 { return max(a.share-max(a.kept, a.share*p.reserve), 0) }
+	var wishes []wish
+	for _, a := range p.accounts {
+		wishes = append(wishes, wish{base: a.share, wanted: max(a.kept, a.share*p.reserve)})
+	}
+	guaranteed, unassigned = grant(wishes, p.unassigned)
+	return p.correctByUse(guaranteed, unassigned)
+}
+
+// wish is what an account has, and what it wants to have at least.
+type wish struct{ base, wanted float64 }
+
+// grant meets the wishes from the unassigned memory, and then from those who have more than they want. left is the rest of the former.
+func grant(wishes []wish, unassigned float64) (guaranteed []float64, left float64) {
 	var excess, available float64
-	for _, a := range p.accounts {
-		excess += excessOf(a)
-		available += availableOf(a)
+	for _, w := range wishes {
+		excess += max(w.wanted-w.base, 0)
+		available += max(w.base-w.wanted, 0)
 	}
-	granted := fraction(available+p.unassigned, excess)
-	taken := fraction(excess-p.unassigned, available)
-	for _, a := range p.accounts {
-		guaranteed = append(guaranteed, a.share+granted*excessOf(a)-taken*availableOf(a))
+	granted := fraction(available+unassigned, excess)
+	taken := fraction(excess-unassigned, available)
+	for _, w := range wishes {
+		guaranteed = append(guaranteed, w.base+granted*max(w.wanted-w.base, 0)-taken*max(w.base-w.wanted, 0))
 	}
-	return guaranteed, max(p.unassigned-excess, 0)
+	return guaranteed, max(unassigned-excess, 0)
 }
 
 // overcommitted reports whether the current loans exceed what the lenders have free.

@@ -12,8 +12,8 @@ import (
 // A loan lets a group exceed its share of the memory, or of a quota, by what other groups leave free. The meta leader plans loans as a
 // part of each [Division].
 //
-//   - A lender keeps its limit, so it never waits for its own memory. As it fills, the loan shrinks and the borrower evicts.
-//   - If the borrower cannot evict, the lenders get negative loans.
+//   - A lender keeps its limit, so it does not wait for its own memory. As it fills, the loan shrinks and the borrower evicts.
+//   - If the borrower cannot evict, the lenders get negative loans. So they do if their keys are older (warmloans.go).
 //   - A loan must fit into the cluster's capacity, and into each node of the borrower (loanpool.go).
 //   - Replicas are placed by shares alone, so a loan moves none.
 //
@@ -79,6 +79,7 @@ func (m Map) nextLoans(r Report, sharesChanged bool) (changes []GroupShares) {
 		if m.Restoring == 0 { // a backup may need all memory
 			p.reserve = loanReserve
 			p.step = loanStep
+			p.byUse = compat.At(m.FeatureLevel).LoansByUse
 		}
 		loans = p.plan()
 	}
@@ -98,6 +99,7 @@ type loanPlanner struct {
 	report        Report
 	reserve, step float64               // see loanReserve and loanStep
 	isNew         func(loan int64) bool // whether a group with this loan is planned only by its usage
+	byUse         bool                  // the groups with the oldest keys give way
 }
 
 // plan returns the loans by group.
@@ -155,6 +157,7 @@ func (p loanPlanner) memoryAccounts(l layout, usage map[uint64]Usage) (accounts 
 			u.Bytes = p.report.Logical[g.ID]
 		}
 		a := account{share: float64(l.shares[g.ID]), used: float64(max(u.Bytes, u.Staged)) * perByte, kept: float64(u.Kept) * perByte, measured: measured}
+		a.uses = u.Recency.Group.Scaled(perByte)
 		if p.cluster.Undivided(g.ID) { // each half may still have the records of both
 			a.used /= 2
 		}
@@ -169,6 +172,7 @@ func (p loanPlanner) quotaAccounts(r rule.Rule, even map[uint64]int64, usage map
 		u, measured := usage[g.ID]
 		share := p.cluster.quotaShare(g.ID, r.Prefix, even)
 		a := account{share: float64(share), used: float64(u.Prefixes[r.Prefix]) * perByte, kept: float64(u.KeptPrefixes[r.Prefix]) * perByte, measured: measured}
+		a.uses = u.Recency.Quotas[r.Prefix].Scaled(perByte)
 		accounts = append(accounts, p.withLoan(a, p.cluster.loansOf(g.ID).Quotas[r.Prefix]))
 	}
 	return accounts
@@ -194,7 +198,7 @@ func (p loanPlanner) nodePools(l layout, accounts []*account) []loanPool {
 	pools := make([]loanPool, len(l.held))
 	for node, held := range l.held {
 		size := scale(l.limitOn(node, l.largest), l.largest, p.cluster.Settings.MaxBytes)
-		pools[node] = loanPool{unassigned: float64(max(size-held, 0)), reserve: p.reserve}
+		pools[node] = loanPool{unassigned: float64(max(size-held, 0)), reserve: p.reserve, byUse: p.byUse}
 	}
 	for i, g := range p.cluster.Groups {
 		for _, r := range g.loaded() {
@@ -209,7 +213,7 @@ func (p loanPlanner) nodePools(l layout, accounts []*account) []loanPool {
 // decide returns the loan of each account. They all stay unless one has to change, so they do not follow every write.
 func (p loanPlanner) decide(accounts []*account, nodes []loanPool) (loans []int64) {
 	due := false
-	for _, pool := range append(nodes, loanPool{accounts: accounts, reserve: p.reserve}) {
+	for _, pool := range append(nodes, loanPool{accounts: accounts, reserve: p.reserve, byUse: p.byUse}) {
 		pool.plan()
 		due = due || pool.overcommitted()
 	}

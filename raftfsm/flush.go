@@ -97,7 +97,7 @@ func (fl *flushes) spare(locked *lru.Ref) {
 	r := fl.records.ref(locked.Slot, locked.Key)
 	fl.records.flushed.add(&r, -1)
 	fl.records.count(r.Slot, r.Key, &r.Item, fl.records.cache.Unclassified(), -1)
-	fl.records.use(r.Slot, r.Key)
+	fl.records.restamp(r.Slot, r.Key)
 	r = fl.records.ref(r.Slot, r.Key)
 	fl.records.count(r.Slot, r.Key, &r.Item, lru.Stamps{}, 1)
 }

@@ -189,6 +189,7 @@ func sortedTxns(s *state) []*txns.Record {
 // recount computes the digest from the records, sessions and rules.
 func recount(t failer, f *FSM) uint64 {
 	t.Helper()
+	checkRecency(t, f)
 	var count snapfile.Tally
 	for slot := range op.Slots {
 		if block := blockOf(f.state, uint16(slot)); len(block) > 0 {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/internal/recency"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/internal/sys/striped"
@@ -33,6 +34,9 @@ type Partitions struct {
 	pages         map[collectionID]pageSum
 	generation    uint32 // from 1; it rises when all records become unclassified
 	revision      uint64 // it rises with each change of the settings
+	mostPageBytes int64  // that a collection has had, since there was none
+	clock         useClock
+	large         *largeKeys
 }
 
 // Partition has the keys of one rule. Only this package changes its size.
@@ -55,6 +59,10 @@ type size struct {
 	Unevictable int64 // the part of bytes that cannot be evicted
 	volatile    int64 // the part of bytes that can be evicted, and has a deadline
 	saved       int64 // by compression
+
+	// The bytes that can be evicted are in one of these.
+	dated   recency.Tracker
+	undated int64
 }
 
 // Traffic is counted by this replica alone.
@@ -69,7 +77,7 @@ type collectionID struct{ slot, id uint64 }
 // pageSum is the bytes of a collection's pages. They count for a partition only if the generation is the current one.
 type pageSum struct {
 	bytes      int64
-	stamp      uint64 // that the root had when it was counted. It tells whether the collection is flushed
+	stamp      uint64 // that the root has had. It tells whether the collection is flushed, and the period of its last use
 	generation uint32
 	partition  uint16
 	evictable  bool
@@ -77,7 +85,9 @@ type pageSum struct {
 }
 
 // NewPartitions returns counts without records. They need a call of Configure.
-func NewPartitions() Partitions { return Partitions{pages: map[collectionID]pageSum{}} }
+func NewPartitions() Partitions {
+	return Partitions{pages: map[collectionID]pageSum{}, large: new(largeKeys)}
+}
 
 // Configure applies valid settings. It reports whether all records must be classified again.
 func (p *Partitions) Configure(settings op.GroupSettings) (again bool) {
@@ -117,6 +127,7 @@ func (p *Partitions) Reclassify(cache *lru.Cache) {
 	for i := range p.list {
 		p.list[i].size = size{}
 	}
+	p.clock.restart(cache.Stamp())
 	cache.Reclassify(p)
 }
 
@@ -305,6 +316,10 @@ func (p *Partitions) setPages(id collectionID, sum pageSum) {
 	} else {
 		p.pages[id] = sum
 	}
+	p.mostPageBytes = max(p.mostPageBytes, sum.bytes)
+	if len(p.pages) == 0 {
+		p.mostPageBytes = 0
+	}
 }
 
 // grow counts bytes of a key with a stamp.
@@ -317,6 +332,7 @@ func (p *Partitions) grow(partition int, stamp uint64, evictable, expires bool, 
 	x.Bytes += forRule
 	if evictable {
 		p.evictable += by
+		p.countUse(&x.size, stamp, forRule)
 	} else {
 		x.Unevictable += forRule
 	}

@@ -1,11 +1,13 @@
 package hosting
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // This file keeps loans and the bonus in step with fast writers. It watches the groups that this node leads: at each tick, after many
@@ -19,6 +21,10 @@ const (
 	usageFloor = 8
 	// It also hears when the allocator's overhead grows by one in overheadStep bytes of a limit.
 	overheadStep = 128
+	// The usage of a full group stays the same while its keys change. So it also hears when one in turnoverStep keys was evicted, but only
+	// once in turnoverPause.
+	turnoverStep  = 8
+	turnoverPause = 100 * time.Millisecond
 )
 
 // reportedUsage is what a group held when the meta leader last heard of it. Only WatchUsage uses it.
@@ -27,6 +33,8 @@ type reportedUsage struct {
 	bytes    int64
 	overhead int64 // the memory that the records hold beyond their bytes
 	prefixes map[string]int64
+	evicted  map[string]uint64 // keys so far, by the prefix of their rule
+	at       time.Time
 }
 
 // CheckUsageSoon wakes WatchUsage, if groups lend or have a bonus. It does not block.
@@ -84,17 +92,44 @@ func (r *Replica) noteUsage(m *placement.Map) (changed bool) {
 	wastesMore := m.Bonus > 0 && now.overhead-r.reported.overhead > limit/overheadStep
 	changed = m.Settings.Automatic && (wastesMore || differs(r.reported.bytes, now.bytes, limit))
 	now.prefixes = map[string]int64{}
-	for _, s := range fsm.Rules().Rules {
+	rules := fsm.Rules().Rules
+	for _, s := range rules {
 		if s.DividesQuota() {
 			now.prefixes[s.Prefix] = s.Bytes
 			changed = changed || differs(r.reported.prefixes[s.Prefix], s.Bytes, s.MaxBytes)
 		}
 	}
+	now.at = time.Now()
+	now.evicted = evictionsOf(rules)
+	changed = changed || m.Lends() && r.reported.hasTurnedOver(rules, now.at)
 	if changed {
 		r.reported = now
 	}
 	r.reported.overhead = min(r.reported.overhead, now.overhead)
 	return changed
+}
+
+func evictionsOf(rules []rule.Status) map[string]uint64 {
+	evicted := map[string]uint64{}
+	for _, s := range rules {
+		evicted[s.Prefix] += s.Evicted
+	}
+	return evicted
+}
+
+// hasTurnedOver reports whether a rule has evicted many of its keys since the report.
+func (u *reportedUsage) hasTurnedOver(rules []rule.Status, now time.Time) bool {
+	return now.Sub(u.at) >= turnoverPause && slices.ContainsFunc(rules, func(s rule.Status) bool {
+		return s.Evicted > u.evicted[s.Prefix]+uint64(s.Keys/turnoverStep)
+	})
+}
+
+// describeRecency returns the value of op.RuleReport.Recency.
+func (r *Replica) describeRecency() []byte {
+	if !r.Group.Raft.Leads() || !r.Group.Map().Lends() {
+		return nil
+	}
+	return op.EncodeDetail(r.Group.FSM.Recency())
 }
 
 // describeLoans adds the group's loans to a status, and what the meta leader must know to take them back.
