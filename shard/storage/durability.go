@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/ringraft/ringraft/internal/sys/pagecache"
 	"github.com/ringraft/ringraft/shard/storage/sharedlog"
 )
 
@@ -24,7 +25,7 @@ const (
 // Outdated is why a replica is in quarantine that may have lost entries which it had stored.
 const Outdated = "its last writes may be missing: the machine has lost its power, or the process has ended, and the cluster's durability is not disk"
 
-// unsyncedFile is there while entries need not be on disk. It holds the start of the machine that they survive, or nothing
+// unsyncedFile is there while entries need not be on disk. It names the cache of the kernel that has them, or is empty
 // if they do not survive the process.
 const unsyncedFile = "unsynced"
 
@@ -63,18 +64,25 @@ func (d *Dir) markUnsynced(now Durability) error {
 		}
 		return errors.Join(err, syncDir(d.path))
 	case InSystem:
-		return writeAtomic(mark, []byte(machineStart()))
+		return writeAtomic(mark, pagecache.Of(d.path).Encode())
 	}
 	return writeAtomic(mark, nil)
 }
 
 // entriesLost reports whether entries may be missing that were stored.
 func (d *Dir) entriesLost() (bool, error) {
-	start, err := readBounded(filepath.Join(d.path, unsyncedFile), maxReason)
+	mark, err := readBounded(filepath.Join(d.path, unsyncedFile), maxReason)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return len(start) == 0 || string(start) != machineStart(), err
+	if err != nil || len(mark) == 0 {
+		return true, err
+	}
+	reason := pagecache.Decode(mark).Survives(pagecache.Of(d.path))
+	if reason != nil {
+		d.cfg.Logger.Warn("the last writes before the node ended may be lost, so its replicas will be replaced", "reason", reason)
+	}
+	return reason != nil, nil
 }
 
 // noteLoss records that entries are lost that need not have been on disk.

@@ -18,7 +18,7 @@ func TestOutdatedReplicasGoIntoQuarantine(t *testing.T) {
 		outdated   bool
 	}{
 		{OnDisk, killed, false}, {OnDisk, powerCut, false},
-		{InSystem, stopped, false}, {InSystem, killed, machineStart() == ""}, {InSystem, powerCut, true},
+		{InSystem, stopped, false}, {InSystem, killed, false}, {InSystem, powerCut, true},
 		{InMemory, stopped, false}, {InMemory, killed, true}, {InMemory, powerCut, true},
 	} {
 		path, copied := t.TempDir(), t.TempDir()

@@ -16,28 +16,34 @@ import (
 // powerDisk is a file system of its own, whose power can be cut. It lies in an image,
 // which a loop device makes a disk.
 type powerDisk struct {
-	image string
-	dir   string // where it is mounted
+	image   string
+	dir     string // where it is mounted
+	options string
 }
 
 // newPowerDisk mounts one until the end of the test, which is skipped where that is not
 // permitted.
 func newPowerDisk(t *testing.T) powerDisk {
 	t.Helper()
-	for _, program := range []string{"mkfs.ext4", "mount"} {
+	return newDisk(t, "ext4", 64<<20, "loop,commit=3600") // it writes nothing by itself for an hour
+}
+
+func newDisk(t *testing.T, kind string, bytes int64, options string) powerDisk {
+	t.Helper()
+	for _, program := range []string{"mkfs." + kind, "mount"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skipf("needs %s", program)
 		}
 	}
 	dir := unsyncedDir(t)
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	d := powerDisk{image: filepath.Join(dir, "image"), dir: filepath.Join(dir, "disk")}
+	d := powerDisk{image: filepath.Join(dir, "image"), dir: filepath.Join(dir, "disk"), options: options}
 	write(t, d.image, "")
-	if err := os.Truncate(d.image, 64<<20); err != nil {
+	if err := os.Truncate(d.image, bytes); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("mkfs.ext4", "-q", d.image).CombinedOutput(); err != nil {
-		t.Fatalf("mkfs.ext4: %v: %s", err, out)
+	if out, err := exec.Command("mkfs."+kind, "-q", d.image).CombinedOutput(); err != nil {
+		t.Fatalf("mkfs.%s: %v: %s", kind, err, out)
 	}
 	if err := os.Mkdir(d.dir, dirMode); err != nil {
 		t.Fatal(err)
@@ -49,10 +55,9 @@ func newPowerDisk(t *testing.T) powerDisk {
 	return d
 }
 
-// mount has the file system write nothing by itself for an hour. The loop device goes
-// when it is unmounted.
+// mount makes a loop device, which goes when it is unmounted.
 func (d powerDisk) mount() error {
-	out, err := exec.Command("mount", "-o", "loop,commit=3600", d.image, d.dir).CombinedOutput()
+	out, err := exec.Command("mount", "-o", d.options, d.image, d.dir).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("mount: %w: %s", err, out)
 	}
