@@ -44,10 +44,19 @@ func writeFirst(conf *raft.Config, c Config, st *storage.Replica, transport raft
 	return raft.BootstrapCluster(conf, st.Logs, st.Stable, st.Snapshots, transport, c.Members.configuration(c.Group))
 }
 
+// storedTerm returns 0 if there is none.
+func storedTerm(st *storage.Replica) (uint64, error) {
+	term, err := st.Stable.GetUint64([]byte(keyTerm))
+	if err != nil && err.Error() == "not found" { // Raft itself tests for this text
+		return 0, nil
+	}
+	return term, err
+}
+
 // stateOf returns the stored term of a replica, or 0, and whether it has a log or a snapshot.
 func stateOf(st *storage.Replica) (term uint64, history bool, err error) {
-	term, err = st.Stable.GetUint64([]byte(keyTerm))
-	if err != nil && err.Error() != "not found" { // Raft itself tests for this text
+	term, err = storedTerm(st)
+	if err != nil {
 		return 0, false, err
 	}
 	last, logErr := st.Logs.LastIndex()

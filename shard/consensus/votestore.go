@@ -3,7 +3,9 @@ package consensus
 import (
 	"bytes"
 	"errors"
+	"runtime"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -17,6 +19,9 @@ import (
 //   - The candidate is the replica itself, or has asked in this term with a log that is not behind. Raft's rules allow that vote.
 //   - Nobody learns of the vote before Raft casts it. Until then, Raft may replace it.
 //
+// Raft panics if it cannot store a term. But a full disk refuses even that write if its file system copies on write. So voteStore tries
+// again until the disk works, or the replica is closed. Raft waits meanwhile, and neither votes nor follows.
+//
 // See docs/decisions/0013-fast-elections.md.
 
 // Keys of Raft's stable store.
@@ -26,6 +31,9 @@ const (
 	keyCandidate = "LastVoteCand"
 )
 
+// voteRetryPause is the time between two attempts to store a term or a vote.
+const voteRetryPause = 250 * time.Millisecond
+
 var errVoting = errors.New("the replica is storing a term or a vote")
 
 // voteStore is the stable store that Raft sees.
@@ -34,6 +42,7 @@ type voteStore struct {
 	self    raft.ServerID
 	state   func() (role raft.RaftState, end position) // of the replica
 	entered func()                                     // is called when a new term is stored
+	closed  <-chan struct{}                            // ends the attempts
 	storing atomic.Bool                                // a write is under way
 
 	// Raft's main loop owns these.
@@ -67,7 +76,8 @@ func (s *voteStore) GetUint64(key []byte) (uint64, error) {
 func (s *voteStore) SetUint64(key []byte, value uint64) error {
 	switch string(key) {
 	case keyTerm:
-		return s.enter(value)
+		s.enter(value)
+		return nil
 	case keyVoteTerm:
 		s.voteTerm = value
 		return nil
@@ -84,25 +94,23 @@ func (s *voteStore) Set(key, value []byte) error {
 	if foreseen.term == s.voteTerm && bytes.Equal(foreseen.candidate, value) {
 		return nil
 	}
-	return s.write(vote{s.voteTerm, value})
+	s.write(vote{s.voteTerm, value})
+	return nil
 }
 
-// enter stores a term. Raft also sets the term that it has, whenever a candidate hears its leader again.
-func (s *voteStore) enter(term uint64) error {
-	stored, err := s.store.Stable.GetUint64([]byte(keyTerm))
+// enter stores a term. Raft also sets the term that it has, at its start and whenever a candidate hears its leader again.
+func (s *voteStore) enter(term uint64) {
+	stored, err := storedTerm(s.store)
 	if err == nil && stored == term {
-		return nil
+		return
 	}
 	next := vote{term: term}
 	if err == nil && stored < term {
 		next.candidate = s.foresee(term)
 	}
-	if err := s.write(next); err != nil {
-		return err
-	}
+	s.write(next)
 	s.foreseen = next
 	s.entered()
-	return nil
 }
 
 // foresee returns the candidate that will get the vote in a new term, or nil.
@@ -118,10 +126,26 @@ func (s *voteStore) foresee(term uint64) []byte {
 	return nil
 }
 
-// write stores the term, and the vote if it has a candidate.
-func (s *voteStore) write(v vote) error {
+// write returns only once the vote is on disk, since Raft acts on it afterwards. If the replica is closed first, it ends Raft's main loop.
+// The store logs the errors, and the replica's status shows them.
+func (s *voteStore) write(v vote) {
 	s.storing.Store(true)
 	defer s.storing.Store(false)
+	for {
+		err := s.tryWrite(v)
+		if err == nil {
+			return
+		}
+		select {
+		case <-s.closed:
+			runtime.Goexit()
+		case <-time.After(voteRetryPause):
+		}
+	}
+}
+
+// tryWrite stores the term, and the vote if it has a candidate.
+func (s *voteStore) tryWrite(v vote) error {
 	if v.candidate == nil {
 		return s.store.Stable.SetUint64([]byte(keyTerm), v.term)
 	}

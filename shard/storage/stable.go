@@ -32,7 +32,7 @@ type stableStore interface {
 }
 
 // boltStable is a stableStore in a file. The few values fit into one page, and bolt writes it in turn at places that the file has had
-// since its birth: a replica can vote on a full disk. Raft panics if it cannot.
+// since its birth. So a replica can vote on a full disk, unless its file system copies on write, as Btrfs and ZFS do.
 type boltStable struct{ db *bbolt.DB }
 
 // openStable creates the file if it is not there.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -84,6 +86,56 @@ func TestSimIdleGroupIsNotHandedToAFailingDisk(t *testing.T) {
 			t.Errorf("%s is %s in term %d, was leader in term %d", leader, now.Role, now.Term, term)
 		}
 	})
+}
+
+// TestSimNodeOutlastsADiskThatTakesNoVote: Btrfs and ZFS need space even to overwrite a file.
+func TestSimNodeOutlastsADiskThatTakesNoVote(t *testing.T) {
+	for name, tc := range map[string]struct{ leads, restarts bool }{
+		"a follower":            {},
+		"the leader":            {leads: true},
+		"it is stopped as well": {restarts: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+				time.Sleep(time.Minute) // the leader is the preferred one
+				key := []byte("k")
+				leader := c.Leader(1)
+				bad := c.Without(leader)[0]
+				if tc.leads {
+					bad = leader
+				}
+				var refusedVotes atomic.Int64
+				full := func(what string) error {
+					if strings.HasPrefix(what, "stable store of replica 1.") {
+						refusedVotes.Add(1)
+					}
+					return syscall.ENOSPC
+				}
+				term := c.ReplicaStatus(bad, 1).Term
+				c.Nodes[bad].Fault.Store(&full)
+				c.At(leader, op.Transfer{Group: 1, To: c.Without(leader)[1]}, op.Local)
+				time.Sleep(30 * time.Second)
+				c.DoAmong(c.Without(bad), op.Set{Key: key, Value: []byte("v")}, op.Local)
+				status := c.ReplicaStatus(bad, 1)
+				if refusedVotes.Load() == 0 || status.Term != term || !strings.Contains(status.Reason, "no space") {
+					t.Errorf("after %d refused votes in term %d, the replica is %+v", refusedVotes.Load(), term, status)
+				}
+				if res := c.At(bad, op.Get{Key: key}, op.Linearizable); res.Err == nil && string(res.Value) != "v" {
+					t.Errorf("the node reads %q, want v", res.Value)
+				}
+				if tc.restarts {
+					c.Halt(bad)
+				}
+				c.Nodes[bad].Fault.Store(nil)
+				if tc.restarts {
+					c.Restart(bad)
+				}
+				c.WaitReady()
+				c.Halt(c.Without(bad)[0]) // the group needs the node's vote and log now
+				c.Do(op.Set{Key: key, Value: []byte("w")}, op.Local)
+			})
+		})
+	}
 }
 
 // TestSimHungDiskIsNoticedAndItsNodeReplaced: the watchdog speaks, a stop ends though

@@ -231,13 +231,13 @@ func (c *changingCluster) crashAtWrite(two bool) (victims []string, when string)
 	victim, at := c.inUse[c.random.IntN(len(c.inUse))], 1+c.random.IntN(60)
 	died, writes := make(chan struct{}), 0
 	var mu sync.Mutex
-	fault := func(what string) error {
+	fault := func(string) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if writes++; writes == at {
 			close(died)
 		}
-		if writes >= at && strings.HasPrefix(what, "log") { // Raft gives up the process if its term cannot be stored
+		if writes >= at {
 			return errPowerLost
 		}
 		return nil
