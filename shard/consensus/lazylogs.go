@@ -24,19 +24,24 @@ type lazyLogs struct {
 	raft.LogStore
 	end       uint64                                    // the last index at the start
 	recovered func(index uint64) (term uint64, ok bool) // see storage.Replica.RecoveredCommand
-	all       bool                                      // also commands after end
+	// recent is storage.Replica.RecentCommand. If it is not nil, commands after end have no data either.
+	recent func(index uint64) (term uint64, ok bool)
 }
 
 func (l lazyLogs) GetLog(index uint64, entry *raft.Log) error {
-	old := index <= l.end
-	if old {
-		if term, ok := l.recovered(index); ok {
-			*entry = raft.Log{Index: index, Term: term, Type: raft.LogCommand, Extensions: []byte(leftOut)}
-			return nil
-		}
+	known := l.recent
+	if index <= l.end {
+		known = l.recovered
+	}
+	if known == nil {
+		return l.LogStore.GetLog(index, entry)
+	}
+	if term, ok := known(index); ok {
+		*entry = raft.Log{Index: index, Term: term, Type: raft.LogCommand, Extensions: []byte(leftOut)}
+		return nil
 	}
 	err := l.LogStore.GetLog(index, entry)
-	if err == nil && (old || l.all) && entry.Type == raft.LogCommand && len(entry.Data) >= longCommand {
+	if err == nil && entry.Type == raft.LogCommand && len(entry.Data) >= longCommand {
 		entry.Data, entry.Extensions = nil, []byte(leftOut)
 	}
 	return err

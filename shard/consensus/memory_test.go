@@ -16,7 +16,7 @@ func TestLongCommandsAreLoadedInParts(t *testing.T) {
 	store, entries := raft.NewInmemStore(), []*raft.Log{{}, {}, {}}
 	for i, e := range entries {
 		stored := &raft.Log{Index: uint64(i + 1), Term: 1, Data: make([]byte, loadBytes/2)}
-		if err := errors.Join(store.StoreLog(stored), lazyLogs{LogStore: store, all: true}.GetLog(stored.Index, e)); err != nil {
+		if err := errors.Join(store.StoreLog(stored), lazyLogs{LogStore: store, recent: func(uint64) (uint64, bool) { return 0, false }}.GetLog(stored.Index, e)); err != nil {
 			t.Fatal(err)
 		}
 	}

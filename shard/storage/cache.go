@@ -73,6 +73,12 @@ func (c *cachedLogs) lookup(index uint64, entry *raft.Log) (found bool, deletes 
 	return true, c.deletes
 }
 
+func (c *cachedLogs) longCommand(index uint64) (term uint64, ok bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.long.command(index)
+}
+
 func (c *cachedLogs) StoreLog(entry *raft.Log) error { return c.StoreLogs([]*raft.Log{entry}) }
 
 // StoreLogs caches only what the log has taken.

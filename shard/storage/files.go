@@ -85,6 +85,7 @@ func (d *Dir) openFiles(id ReplicaID) (r *Replica, err error) {
 	cached := newCachedLogs(logs, d.caches)
 	open = append(open, cached)
 	replica := d.newReplica(id, cached, stable, snapshots, open.Close)
+	replica.cached = cached
 	replica.commits = fileCommits(filepath.Join(path, commitsFile))
 	if view, ok := logs.(sharedView); ok {
 		replica.shared = view.View

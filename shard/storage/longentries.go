@@ -36,6 +36,12 @@ func (l *longEntries) note(entry *raft.Log) {
 	*l.at(entry.Index) = long
 }
 
+// command returns the term of a long command, even if its data has left the memory.
+func (l *longEntries) command(index uint64) (term uint64, ok bool) {
+	long := l.at(index)
+	return long.head.Term, long.length > 0 && long.head.Index == index && long.head.Type == raft.LogCommand
+}
+
 func (l *longEntries) lookup(index uint64, entry *raft.Log) bool {
 	long := l.at(index)
 	data := long.data.Value()

@@ -24,6 +24,7 @@ type Replica struct {
 	Snapshots SnapshotStore
 
 	shared              *sharedlog.View // nil with other kinds of log
+	cached              *cachedLogs     // nil without files
 	commits             commitStore
 	stable              stableStore
 	logGate, stableGate *gate
@@ -76,6 +77,14 @@ func (r *Replica) RecoveredCommand(index uint64) (term uint64, ok bool) {
 		return 0, false
 	}
 	return r.shared.RecoveredCommand(index)
+}
+
+// RecentCommand returns the term of an entry without reading it, if the entry is one of the last commands of a megabyte or more.
+func (r *Replica) RecentCommand(index uint64) (term uint64, ok bool) {
+	if r.cached == nil {
+		return 0, false
+	}
+	return r.cached.longCommand(index)
 }
 
 // EntryBytes is [sharedlog.View.EntryBytes]. Other kinds of log return 0.

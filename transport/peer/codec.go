@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/sys/fields"
+	"github.com/ringraft/ringraft/internal/sys/gather"
 )
 
 // Raft's messages are encoded field by field in the order of their declaration:
@@ -23,13 +24,12 @@ const minLogSize = 6
 func appendRequest(b []byte, request any) []byte {
 	switch m := request.(type) {
 	case *raft.AppendEntriesRequest:
-		b = appendHeader(b, m.RPCHeader)
-		b = binary.AppendUvarint(b, m.Term)
-		b = fields.AppendBytes(b, m.Leader)
-		b = binary.AppendUvarint(b, m.PrevLogEntry)
-		b = binary.AppendUvarint(b, m.PrevLogTerm)
-		b = binary.AppendUvarint(b, m.LeaderCommitIndex)
-		return appendLogs(b, m.Entries)
+		b = appendEntriesHead(b, m)
+		for _, l := range m.Entries {
+			b = append(appendLogHead(b, l), l.Data...)
+			b = fields.AppendBytes(b, l.Extensions)
+		}
+		return b
 	case *raft.RequestVoteRequest:
 		b = appendHeader(b, m.RPCHeader)
 		b = binary.AppendUvarint(b, m.Term)
@@ -143,16 +143,36 @@ func appendHeader(b []byte, h raft.RPCHeader) []byte {
 	return fields.AppendBytes(fields.AppendBytes(b, h.ID), h.Addr)
 }
 
-func appendLogs(b []byte, logs []*raft.Log) []byte {
-	b = binary.AppendUvarint(b, uint64(len(logs)))
-	for _, l := range logs {
-		b = append(b, byte(l.Type))
-		b = binary.AppendUvarint(b, l.Index)
-		b = binary.AppendUvarint(b, l.Term)
-		b = fields.AppendTime(b, l.AppendedAt)
-		b = fields.AppendBytes(fields.AppendBytes(b, l.Data), l.Extensions)
+// gatherEntries is appendRequest that refers to the data of long entries.
+func gatherEntries(b *gather.Buffer, m *raft.AppendEntriesRequest) {
+	b.B = appendEntriesHead(b.B, m)
+	for _, l := range m.Entries {
+		b.B = appendLogHead(b.B, l)
+		b.Append(l.Data)
+		b.B = fields.AppendBytes(b.B, l.Extensions)
 	}
-	return b
+}
+
+func hasLongData(l *raft.Log) bool { return len(l.Data) >= gather.Long }
+
+// appendEntriesHead appends all that stands before the entries.
+func appendEntriesHead(b []byte, m *raft.AppendEntriesRequest) []byte {
+	b = appendHeader(b, m.RPCHeader)
+	b = binary.AppendUvarint(b, m.Term)
+	b = fields.AppendBytes(b, m.Leader)
+	b = binary.AppendUvarint(b, m.PrevLogEntry)
+	b = binary.AppendUvarint(b, m.PrevLogTerm)
+	b = binary.AppendUvarint(b, m.LeaderCommitIndex)
+	return binary.AppendUvarint(b, uint64(len(m.Entries)))
+}
+
+// appendLogHead appends all that stands before an entry's data.
+func appendLogHead(b []byte, l *raft.Log) []byte {
+	b = append(b, byte(l.Type))
+	b = binary.AppendUvarint(b, l.Index)
+	b = binary.AppendUvarint(b, l.Term)
+	b = fields.AppendTime(b, l.AppendedAt)
+	return binary.AppendUvarint(b, uint64(len(l.Data)))
 }
 
 func appendBool(b []byte, v bool) []byte {

@@ -8,6 +8,8 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/sys/gather"
 )
 
 // kind says what a frame is. The numbers are the protocol: they never change meaning.
@@ -72,6 +74,21 @@ func appendFrame(b []byte, k kind, id uint64, target string, encode func([]byte)
 	body := b[start+headSize:]
 	binary.LittleEndian.PutUint32(b[start:], uint32(len(body)))
 	binary.LittleEndian.PutUint32(b[start+4:], checksum(body))
+	return b
+}
+
+// gatherFrame returns a frame that refers to the long values of its payload.
+func gatherFrame(k kind, id uint64, target string, encode func(*gather.Buffer)) gather.Buffer {
+	b := gather.Buffer{B: appendFrame(nil, k, id, target, nil)}
+	encode(&b)
+	sum := uint32(0)
+	for at := headSize; at < b.Len(); {
+		piece := b.From(at)
+		sum = crc32.Update(sum, castagnoli, piece)
+		at += len(piece)
+	}
+	binary.LittleEndian.PutUint32(b.B, uint32(b.Len()-headSize))
+	binary.LittleEndian.PutUint32(b.B[4:], sum)
 	return b
 }
 

@@ -3,8 +3,12 @@ package peer
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
@@ -148,9 +152,14 @@ func (c *outbound) deliver(f frame) error {
 // exchange sends a request, and waits for its answer until ctx ends. The error is ErrUnreachable if
 // the request was certainly not handled.
 func (c *outbound) exchange(ctx context.Context, k kind, target string, encode func([]byte) []byte) ([]byte, error) {
+	return c.exchangeBy(ctx, func(id uint64) error { return c.out.put(ctx, k, id, target, encode) })
+}
+
+// exchangeBy is exchange for a function that queues the request.
+func (c *outbound) exchangeBy(ctx context.Context, put func(id uint64) error) ([]byte, error) {
 	id, answers, err := c.register()
 	if err == nil {
-		err = c.out.put(ctx, k, id, target, encode)
+		err = put(id)
 	}
 	if err != nil {
 		c.take(id)
@@ -196,9 +205,18 @@ func (c *outbound) raftExchange(ctx context.Context, k kind, target string, requ
 	if !c.stream.member {
 		return c.link.unreachable(errNotMember)
 	}
-	b, err := c.exchange(ctx, k, target, func(b []byte) []byte { return appendRequest(b, request) })
+	b, err := c.exchangeBy(ctx, func(id uint64) error { return c.putRaft(ctx, k, id, target, request) })
 	if err != nil {
 		return err
 	}
 	return decodeResponse(b, response)
+}
+
+// putRaft does not copy the data of long entries.
+func (c *outbound) putRaft(ctx context.Context, k kind, id uint64, target string, request any) error {
+	m, appends := request.(*raft.AppendEntriesRequest)
+	if appends && slices.ContainsFunc(m.Entries, hasLongData) {
+		return c.out.putLong(ctx, gatherFrame(k, id, target, func(b *gather.Buffer) { gatherEntries(b, m) }))
+	}
+	return c.out.put(ctx, k, id, target, func(b []byte) []byte { return appendRequest(b, request) })
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
@@ -27,8 +28,9 @@ type outbox struct {
 
 	mu      sync.Mutex
 	pending []byte
-	long    [][]byte // frames that leave in parts, the first one's bytes that have not left
-	behind  int      // bytes of long
+	long    []gather.Buffer // frames that leave in parts
+	sent    int             // bytes of the first of them that have left
+	behind  int             // bytes of long that have not left
 	spare   []byte
 	room    chan struct{} // not nil while a sender waits; closed when something is taken
 	err     error         // why it was closed
@@ -43,12 +45,38 @@ func newOutbox(limit, maxFrame int) *outbox {
 func (o *outbox) put(ctx context.Context, k kind, id uint64, target string, encode func([]byte) []byte) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if err := o.awaitRoomLocked(ctx); err != nil {
+		return err
+	}
+	return o.appendLocked(k, id, target, encode)
+}
+
+// putLong is put for a whole frame that travels in parts. The values that it refers to must never change.
+func (o *outbox) putLong(ctx context.Context, frame gather.Buffer) error {
+	if size := frame.Len() - headSize; size > o.maxFrame {
+		return o.errTooLong(size)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err := o.awaitRoomLocked(ctx); err != nil {
+		return err
+	}
+	o.queueLongLocked(frame)
+	o.kick.Send()
+	return nil
+}
+
+func (o *outbox) awaitRoomLocked(ctx context.Context) error {
 	for o.err == nil && len(o.pending)+o.behind >= o.limit {
 		if err := o.waitLocked(ctx); err != nil {
 			return err
 		}
 	}
-	return o.appendLocked(k, id, target, encode)
+	return o.err
+}
+
+func (o *outbox) errTooLong(size int) error {
+	return fmt.Errorf("message of %d bytes, at most %d can be sent", size, o.maxFrame)
 }
 
 var errUnread = errors.New("the other node does not read the answers to its requests")
@@ -88,7 +116,7 @@ func (o *outbox) appendLocked(k kind, id uint64, target string, encode func([]by
 	switch size := len(o.pending) - before - headSize; {
 	case size > o.maxFrame:
 		o.pending = o.pending[:before]
-		return fmt.Errorf("message of %d bytes, at most %d can be sent", size, o.maxFrame)
+		return o.errTooLong(size)
 	case isLong(size):
 		o.setAsideLocked(before)
 	}
@@ -105,8 +133,12 @@ func (o *outbox) setAsideLocked(from int) {
 		frame = bytes.Clone(frame)
 		o.pending = o.pending[:from]
 	}
+	o.queueLongLocked(gather.Buffer{B: frame})
+}
+
+func (o *outbox) queueLongLocked(frame gather.Buffer) {
 	o.long = append(o.long, frame)
-	o.behind += len(frame)
+	o.behind += frame.Len()
 }
 
 // run writes what is pending, until the outbox is closed or a write fails. It returns the reason.
@@ -155,11 +187,15 @@ func (o *outbox) next() (pending, part []byte, left int) {
 }
 
 func (o *outbox) cutLocked() (part []byte, left int) {
-	frame := o.long[0]
-	part, o.long[0] = frame[:min(len(frame), partSize)], frame[min(len(frame), partSize):]
+	frame := &o.long[0]
+	piece := frame.From(o.sent)
+	part = piece[:min(len(piece), partSize)]
+	o.sent += len(part)
 	o.behind -= len(part)
-	if left = len(o.long[0]); left == 0 {
+	left = frame.Len() - o.sent
+	if left == 0 {
 		o.long = slices.Delete(o.long, 0, 1)
+		o.sent = 0
 	}
 	if len(o.long) > 0 {
 		o.kick.Send()

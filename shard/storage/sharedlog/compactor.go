@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
@@ -58,7 +59,7 @@ func (c *compactor) giveUp() error {
 		return nil
 	}
 	op := operation{kind: kindRelease, segment: next, done: c.done}
-	if err := c.log.submit(op, func(b []byte) []byte { return appendRecord(b, kindRelease, ID{}, uint64(next)) }); err != nil {
+	if err := c.log.submit(op, encodeRecord(kindRelease, ID{}, uint64(next))); err != nil {
 		return err
 	}
 	var errs []error
@@ -101,13 +102,12 @@ func (v *View) moveFrom(segment uint32) (bool, error) {
 		}
 		raws = append(raws, raw)
 	}
-	err := v.write(operation{view: v, kind: kindMoved, first: first}, func(b []byte) []byte {
+	err := v.write(operation{view: v, kind: kindMoved, first: first}, func(b *gather.Buffer) {
 		for _, raw := range raws {
-			from := len(b)
-			b = appendMoved(b, raw)
-			v.stage(from, len(b))
+			from := b.Len()
+			b.B = appendMoved(b.B, raw)
+			v.stage(from, b.Len())
 		}
-		return b
 	})
 	return true, err
 }

@@ -1,6 +1,10 @@
 package sharedlog
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/ringraft/ringraft/internal/sys/gather"
+)
 
 // Durability is what entries survive once they are stored. All else that the log keeps is on disk before a call returns, and so
 // are the entries of group 0.
@@ -30,7 +34,7 @@ const kindFlush recordKind = 0
 
 // flush returns once all that was stored before is on disk.
 func (l *Log) flush() error {
-	return l.submit(operation{kind: kindFlush, done: make(chan error, 1)}, func(b []byte) []byte { return b })
+	return l.submit(operation{kind: kindFlush, done: make(chan error, 1)}, func(*gather.Buffer) {})
 }
 
 // durabilityOf returns what a batch must survive.

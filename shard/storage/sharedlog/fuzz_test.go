@@ -2,6 +2,10 @@ package sharedlog
 
 import (
 	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/sys/gather"
 )
 
 // FuzzSegment opens a log whose only segment holds anything, also with checksums that
@@ -12,7 +16,7 @@ func FuzzSegment(f *testing.F) {
 	f.Add(d.names[names[0]].current, false)
 	f.Add([]byte{}, true)
 	records := appendRecord(nil, kindBounds, ID{1, 1}, 0, 0)
-	records = appendEntry(records, ID{1, 1}, entry(1, 1, 10))
+	records = append(records, entryRecord(ID{1, 1}, entry(1, 1, 10))...)
 	f.Add(records, true)
 	f.Add(appendRecord(nil, kindBounds, ID{1, 1}, 1, 1<<62), true)
 	f.Add(appendRecord(appendRecord(records, kindRelease, ID{}, 7), kindDrop, ID{1, 1}), true)
@@ -57,20 +61,32 @@ func sealedSegment(records []byte) []byte {
 	b := segmentHeader{number: 1, oldest: 1, flush: 1, size: uint32(size)}.encode()
 	b = append(b, make([]byte, flushHead)...)
 	h.put(b[segmentHead:], 1, segmentHead)
-	sealRecords(records, 1, segmentHead+flushHead)
-	return alignedBytes(append(b, records...))
+	sealRecords(&gather.Buffer{B: records}, 0, 1, segmentHead+flushHead)
+	segment := gather.Buffer{B: append(b, records...)}
+	pad(&segment, aligned(int64(segment.Len())))
+	return segment.B
+}
+
+// entryRecord returns the record of an entry in one piece.
+func entryRecord(id ID, e *raft.Log) (record []byte) {
+	var b gather.Buffer
+	appendEntry(&b, id, e)
+	for len(record) < b.Len() {
+		record = append(record, b.From(len(record))...)
+	}
+	return record
 }
 
 // FuzzRecord reads anything as a record, with a checksum that matches.
 func FuzzRecord(f *testing.F) {
-	f.Add(appendEntry(nil, ID{1, 2}, entry(3, 4, 5)))
+	f.Add(entryRecord(ID{1, 2}, entry(3, 4, 5)))
 	f.Add(appendRecord(nil, kindBounds, ID{1, 2}, 3, 4))
 	f.Add(appendRecord(nil, kindDrop, ID{1, 2}))
 	f.Add(appendRecord(nil, kindRelease, ID{}, 1))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		n := nextRecord(b)
 		b = append([]byte(nil), b[:n]...)
-		sealRecords(b, 1, 2)
+		sealRecords(&gather.Buffer{B: b}, 0, 1, 2)
 		rec, err := openRecord(b, 1, 2)
 		if err != nil {
 			return
@@ -81,11 +97,11 @@ func FuzzRecord(f *testing.F) {
 		if rec.kind != kindEntry {
 			return
 		}
-		again := appendEntry(nil, rec.id, &rec.entry)
+		again := entryRecord(rec.id, &rec.entry)
 		if len(again) > recordSize(&rec.entry) {
 			t.Fatalf("%d bytes, bound by %d", len(again), recordSize(&rec.entry))
 		}
-		sealRecords(again, 1, 2)
+		sealRecords(&gather.Buffer{B: again}, 0, 1, 2)
 		if got, err := openRecord(again, 1, 2); err != nil || !sameEntry(&got.entry, &rec.entry) {
 			t.Fatalf("%+v is read as %+v, %v", rec.entry, got.entry, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
@@ -153,7 +154,7 @@ func (l *Log) SpareBytes() int64 { return l.spares.retired.extraBytes() }
 func (l *Log) Create(id ID) error {
 	v := l.forWriting(id)
 	defer v.writing.Unlock()
-	return v.write(operation{view: v, kind: kindBounds}, func(b []byte) []byte { return appendRecord(b, kindBounds, id, 0, 0) })
+	return v.write(operation{view: v, kind: kindBounds}, encodeRecord(kindBounds, id, 0, 0))
 }
 
 // Drop removes a view, if it exists.
@@ -161,7 +162,7 @@ func (l *Log) Drop(id ID) error {
 	v := l.forWriting(id)
 	defer v.writing.Unlock()
 	if v.exists() {
-		if err := v.write(operation{view: v, kind: kindDrop}, func(b []byte) []byte { return appendRecord(b, kindDrop, id) }); err != nil {
+		if err := v.write(operation{view: v, kind: kindDrop}, encodeRecord(kindDrop, id)); err != nil {
 			return err
 		}
 	}
@@ -224,9 +225,9 @@ func (l *Log) allViews() []*View {
 
 // submit hands an operation to the writer and waits until its records are on disk. As
 // long as too much is pending it waits before.
-func (l *Log) submit(op operation, encode func(b []byte) []byte) error {
+func (l *Log) submit(op operation, encode func(*gather.Buffer)) error {
 	l.mu.Lock()
-	for len(l.pending.buf) >= l.limit && !l.closed {
+	for l.pending.buf.Len() >= l.limit && !l.closed {
 		l.room.Wait()
 	}
 	if l.closed {

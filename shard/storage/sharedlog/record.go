@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/sys/fields"
+	"github.com/ringraft/ringraft/internal/sys/gather"
 )
 
 // recordKind says what a record tells of a view, or of the log.
@@ -62,15 +63,17 @@ func endRecord(b []byte, from int) []byte {
 	return b
 }
 
-func appendEntry(b []byte, id ID, e *raft.Log) []byte {
-	from := len(b)
-	b = beginRecord(b, kindEntry, id)
-	b = binary.AppendUvarint(b, e.Index)
-	b = binary.AppendUvarint(b, e.Term)
-	b = append(b, byte(e.Type))
-	b = fields.AppendBytes(fields.AppendTime(b, e.AppendedAt), e.Extensions)
-	b = append(b, e.Data...)
-	return endRecord(b, from)
+// appendEntry refers to long data, which ends its record.
+func appendEntry(b *gather.Buffer, id ID, e *raft.Log) {
+	from := len(b.B)
+	head := beginRecord(b.B, kindEntry, id)
+	head = binary.AppendUvarint(head, e.Index)
+	head = binary.AppendUvarint(head, e.Term)
+	head = append(head, byte(e.Type))
+	head = fields.AppendBytes(fields.AppendTime(head, e.AppendedAt), e.Extensions)
+	binary.LittleEndian.PutUint32(head[from+4:], uint32(len(head)-from-recordHead+len(e.Data)))
+	b.B = head
+	b.Append(e.Data)
 }
 
 func appendMoved(b, raw []byte) []byte {
@@ -78,6 +81,11 @@ func appendMoved(b, raw []byte) []byte {
 	b = append(b, raw...)
 	b[from+recordKindAt] = byte(kindMoved)
 	return b
+}
+
+// encodeRecord returns appendRecord for a batch.
+func encodeRecord(kind recordKind, id ID, numbers ...uint64) func(*gather.Buffer) {
+	return func(b *gather.Buffer) { b.B = appendRecord(b.B, kind, id, numbers...) }
 }
 
 // appendRecord appends a record that has only numbers.
@@ -107,13 +115,18 @@ func nextRecord(b []byte) int {
 	return int(size)
 }
 
-// sealRecords sets the checksums of the records in b, the first of which will stand at
-// an offset of a segment.
-func sealRecords(b []byte, segment uint32, off int64) {
-	for len(b) > 0 {
-		n := nextRecord(b)
-		binary.LittleEndian.PutUint32(b, checksum(segment, off, b[4:n]))
-		b, off = b[n:], off+int64(n)
+// sealRecords sets the checksums of the records in b from a position on. The first of them will stand at an offset of a segment.
+func sealRecords(b *gather.Buffer, from int, segment uint32, off int64) {
+	for from < b.Len() {
+		piece := b.From(from)
+		size := recordHead + int(binary.LittleEndian.Uint32(piece[4:]))
+		sum := checksum(segment, off, piece[4:min(size, len(piece))])
+		if size > len(piece) {
+			sum = crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), b.From(from+len(piece)))
+		}
+		binary.LittleEndian.PutUint32(piece, sum)
+		from += size
+		off += int64(size)
 	}
 }
 

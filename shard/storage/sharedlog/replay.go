@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
@@ -203,7 +204,7 @@ func (r *replay) secure() error {
 	if _, err := newest.file.ReadAt(b, from); err != nil {
 		return fmt.Errorf("read %s: %w", segmentName(newest.number), err)
 	}
-	err := put(newest, from, b)
+	err := put(newest, from, &gather.Buffer{B: b}, 0)
 	if err != nil { // what was stored before may be gone, too, if it did not have to be on disk
 		r.log.onLoss()
 	}

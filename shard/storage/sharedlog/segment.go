@@ -102,8 +102,3 @@ func decodeFlushHeader(b []byte, segment uint32, off int64) (h flushHeader, ok b
 }
 
 func aligned(n int64) int64 { return (n + flushAlign - 1) / flushAlign * flushAlign }
-
-func alignedBytes(b []byte) []byte {
-	var zeros [flushAlign]byte
-	return append(b, zeros[:aligned(int64(len(b)))-int64(len(b))]...)
-}

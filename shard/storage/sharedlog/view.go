@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
@@ -118,13 +119,12 @@ func (v *View) StoreLogs(entries []*raft.Log) error {
 	if err := v.check(entries); err != nil || len(entries) == 0 {
 		return err
 	}
-	return v.write(operation{view: v, kind: kindEntry, first: entries[0].Index}, func(b []byte) []byte {
+	return v.write(operation{view: v, kind: kindEntry, first: entries[0].Index}, func(b *gather.Buffer) {
 		for _, e := range entries {
-			from := len(b)
-			b = appendEntry(b, v.id, e)
-			v.stage(from, len(b))
+			from := b.Len()
+			appendEntry(b, v.id, e)
+			v.stage(from, b.Len())
 		}
-		return b
 	})
 }
 
@@ -166,11 +166,11 @@ func (v *View) DeleteRange(min, max uint64) error {
 		return fmt.Errorf("delete log entries %d to %d out of %d to %d", min, max, first, last)
 	}
 	op := operation{view: v, kind: kindBounds, first: first, last: last}
-	return v.write(op, func(b []byte) []byte { return appendRecord(b, kindBounds, v.id, first, last) })
+	return v.write(op, encodeRecord(kindBounds, v.id, first, last))
 }
 
 // write submits an operation of the view, under writing.
-func (v *View) write(op operation, encode func([]byte) []byte) error {
+func (v *View) write(op operation, encode func(*gather.Buffer)) error {
 	op.done, v.staged = v.done, reuse.Empty(v.staged)
 	if op.kind != kindBounds && !v.exists() { // kindBounds may create it
 		return ErrClosed

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
@@ -68,20 +69,21 @@ func (w *writer) write(b *batch) (base int64, err error) {
 	if w.lost != nil {
 		return 0, w.lost
 	}
-	records := b.buf[flushHead:]
-	size := aligned(int64(len(b.buf)))
+	length := b.buf.Len()
+	size := aligned(int64(length))
 	if w.active == nil || w.active.end+size > w.active.size {
-		return w.begin(records)
+		return w.begin(&b.buf)
 	}
 	seg, off := w.active, w.active.end
-	sealRecords(records, seg.number, off+flushHead)
-	flushHeader{uint32(len(records)), w.flush + 1}.put(b.buf, seg.number, off)
+	sealRecords(&b.buf, flushHead, seg.number, off+flushHead)
+	flushHeader{uint32(length - flushHead), w.flush + 1}.put(b.buf.B, seg.number, off)
 	durability := w.log.durabilityOf(b)
 	if durability == InMemory {
 		w.finish(*b, off, nil)
 		b.ops = reuse.Empty(b.ops)
 	}
-	err = write(seg, off, fillNewPage(alignedBytes(b.buf), off, seg.size))
+	pad(&b.buf, filledPage(off, size, seg.size))
+	err = writePieces(seg, off, &b.buf, 0)
 	switch {
 	case err == nil && durability == OnDisk:
 		err = w.sync(seg)
@@ -101,7 +103,7 @@ func (w *writer) write(b *batch) (base int64, err error) {
 
 // begin puts a batch on disk as the first of a new segment, behind the bounds of all
 // views. The segment before is on disk first.
-func (w *writer) begin(records []byte) (base int64, err error) {
+func (w *writer) begin(flush *gather.Buffer) (base int64, err error) {
 	w.active = nil
 	if last := w.log.chain.last(); last != nil && last.lax {
 		if err := w.sync(last); err != nil {
@@ -109,19 +111,21 @@ func (w *writer) begin(records []byte) (base int64, err error) {
 		}
 	}
 	bounds := w.bounds()
-	size := segmentHead + aligned(int64(flushHead+len(bounds)+len(records)))
+	records := flush.Len() - flushHead
+	size := segmentHead + aligned(int64(flushHead+len(bounds)+records))
 	seg, err := w.log.spares.take(size)
 	if err != nil {
 		return 0, err
 	}
 	head := w.header(seg).encode()
 	head = append(head, make([]byte, flushHead)...)
-	flushHeader{uint32(len(bounds) + len(records)), w.flush + 1}.put(head[segmentHead:], seg.number, segmentHead)
-	sealRecords(bounds, seg.number, int64(len(head)))
+	flushHeader{uint32(len(bounds) + records), w.flush + 1}.put(head[segmentHead:], seg.number, segmentHead)
+	sealRecords(&gather.Buffer{B: bounds}, 0, seg.number, int64(len(head)))
 	head = append(head, bounds...)
-	sealRecords(records, seg.number, int64(len(head)))
+	sealRecords(flush, flushHead, seg.number, int64(len(head)))
+	pad(flush, flushHead+aligned(int64(records)))
 	if err = write(seg, 0, head); err == nil {
-		err = put(seg, int64(len(head)), alignedBytes(records))
+		err = put(seg, int64(len(head)), flush, flushHead)
 	}
 	if err != nil {
 		w.discard(seg)
@@ -167,23 +171,41 @@ func (w *writer) bounds() []byte {
 // flushes bring it back page by page.
 const pageBytes = 4 << 10
 
-// fillNewPage appends zeros to a flush that ends in an unused page. Otherwise the system would first read the rest of that page.
-func fillNewPage(flush []byte, off, segmentSize int64) []byte {
-	end := off + int64(len(flush))
-	lastPage := (end - 1) / pageBytes * pageBytes
+// filledPage returns how many bytes to write for a flush of a size. One that ends in an unused page fills that with zeros. Otherwise the
+// system would first read the rest of the page.
+func filledPage(off, size, segmentSize int64) int64 {
+	lastPage := (off + size - 1) / pageBytes * pageBytes
 	if lastPage < off {
-		return flush
+		return size
 	}
-	return append(flush, make([]byte, min(lastPage+pageBytes, segmentSize)-end)...)
+	return min(lastPage+pageBytes, segmentSize) - off
 }
 
-// put writes b at an offset of a segment, and returns once it is on disk.
-func put(seg *segment, off int64, b []byte) error {
-	if err := write(seg, off, b); err != nil {
+// pad appends zeros up to a length.
+func pad(b *gather.Buffer, length int64) {
+	b.B = append(b.B, make([]byte, length-int64(b.Len()))...)
+}
+
+// put is writePieces that returns once the bytes are on disk.
+func put(seg *segment, off int64, b *gather.Buffer, from int) error {
+	if err := writePieces(seg, off, b, from); err != nil {
 		return err
 	}
 	if err := seg.file.sync(); err != nil {
 		return fmt.Errorf("sync %s: %w", segmentName(seg.number), err)
+	}
+	return nil
+}
+
+// writePieces writes b from a position on, at an offset of a segment.
+func writePieces(seg *segment, off int64, b *gather.Buffer, from int) error {
+	for from < b.Len() {
+		piece := b.From(from)
+		if err := write(seg, off, piece); err != nil {
+			return err
+		}
+		from += len(piece)
+		off += int64(len(piece))
 	}
 	return nil
 }

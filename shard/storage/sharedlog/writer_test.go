@@ -104,7 +104,7 @@ func TestPendingIsBounded(t *testing.T) {
 			time.Sleep(500 * time.Millisecond)
 			synctest.Wait()
 			l.mu.Lock()
-			most = max(most, len(l.pending.buf))
+			most = max(most, l.pending.buf.Len())
 			l.mu.Unlock()
 		}
 		wg.Wait()
