@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
@@ -173,11 +174,11 @@ func blockOf(s *state, slot uint16) []byte {
 	if s.records.versions[slot] == 0 {
 		return nil
 	}
-	b := snapfile.AppendBlockHead(nil, slot, s.records.versions[slot])
+	b := gather.Buffer{B: snapfile.AppendBlockHead(nil, slot, s.records.versions[slot])}
 	for _, r := range items(s.records.cache, slot) {
-		b = snapfile.AppendRecord(b, r)
+		snapfile.AppendRecord(&b, r)
 	}
-	return b
+	return b.Bytes()
 }
 
 func sortedTxns(s *state) []*txns.Record {

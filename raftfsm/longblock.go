@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ringraft/ringraft/internal/sys/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm/internal/frame"
@@ -16,50 +16,43 @@ import (
 
 // writeBlock writes the block of a slot. It returns b, whose memory it uses. Persist calls it, once per slot and in their order.
 func (s *snapshot) writeBlock(w *frame.Writer, count *snapfile.Tally, b []byte, slot uint16) ([]byte, error) {
-	b, changed, done := s.part(snapfile.AppendBlockHead(b, slot, s.versions[slot]), slot)
-	left := int64(len(b)) + changed.length()
+	part := gather.Buffer{B: snapfile.AppendBlockHead(b, slot, s.versions[slot])}
+	changed, done := s.part(&part, slot)
+	left := int64(part.Len()) + changed.length()
 	if !done {
 		left += s.measure(slot)
 	}
-	block, err := count.AddBlock(b[:snapfile.BlockHead], nil)
+	block, err := count.AddBlock(part.B[:snapfile.BlockHead], nil)
 	if err != nil {
-		return b, err
+		return part.B, err
 	}
 	w.Begin(uint64(left))
-	write := func(part []byte, head int) error {
-		left -= int64(len(part))
-		return errors.Join(count.AddRecords(block, part[head:], nil), w.Part(part))
+	write := func(records *gather.Buffer, head int) error {
+		left -= int64(records.Len())
+		return errors.Join(count.AddGathered(block, records, head), records.Each(0, w.Part))
 	}
-	for err = write(b, snapfile.BlockHead); err == nil && !done; err = write(b, 0) {
-		b, changed, done = s.part(reuse.Empty(b), slot)
+	for err = write(&part, snapfile.BlockHead); err == nil && !done; err = write(&part, 0) {
+		part = gather.Buffer{B: reuse.Empty(part.B)}
+		changed, done = s.part(&part, slot)
 	}
 	if changed != nil {
 		defer s.preserved.Add(-changed.memory)
 		for i := 0; i < len(changed.records) && err == nil; i++ {
-			err = write(changed.records[i], 0)
+			err = write(&changed.records[i], 0)
 		}
 	}
 	if err == nil && left != 0 {
 		err = fmt.Errorf("slot %d: its block is %d bytes shorter than announced", slot, left)
 	}
-	return b, errors.Join(err, w.End())
+	return part.B, errors.Join(err, w.End())
 }
 
 // part appends pieces until b has snapfile.PartBytes. Its results are those of the last piece.
-func (s *snapshot) part(b []byte, slot uint16) (_ []byte, changed *changes, done bool) {
-	for !done && len(b) < snapfile.PartBytes {
-		b, changed, done = s.piece(b, slot)
+func (s *snapshot) part(b *gather.Buffer, slot uint16) (changed *changes, done bool) {
+	for !done && b.Len() < snapfile.PartBytes {
+		changed, done = s.piece(b, slot)
 	}
-	return b, changed, done
-}
-
-// withRoom enlarges a part for a long value, and for the records around it. Otherwise the next one would have the value copied again.
-func withRoom(part []byte, valueBytes int) []byte {
-	if valueBytes <= max(cap(part)-len(part), snapfile.PartBytes) {
-		return part
-	}
-	larger := make([]byte, 0, len(part)+valueBytes+2*snapfile.PartBytes)
-	return longcopy.Append(larger, part)
+	return changed, done
 }
 
 // measure returns the encoded length of a slot's records that are not written yet. Like Persist, it lets Apply in between pieces.

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/testkit/allocs"
+	"github.com/ringraft/ringraft/op"
 )
 
 func TestLongBlocksAreWrittenAndReadInParts(t *testing.T) {
@@ -37,5 +40,29 @@ func TestLongBlocksAreWrittenAndReadInParts(t *testing.T) {
 				t.Errorf("damage at byte %d of %d is not noticed", at, len(damaged))
 			}
 		}
+	}
+}
+
+func TestASnapshotCopiesNoLongValue(t *testing.T) {
+	const values, size = 6, 2 << 20
+	f := newFSM()
+	for i := range values {
+		do(t, f, 0, set(fmt.Sprint("{s}", i), strings.Repeat(fmt.Sprint(i), size)))
+		do(t, f, 0, set(fmt.Sprint("{s}short", i), "v"))
+	}
+	want, snap := f.Mark().Digest, takeSnapshot(t, f)
+	var s sink
+	s.Grow((values + 1) * size)
+	allocated := allocs.By(func() {
+		do(t, f, 0, op.Delete{Key: []byte("{s}1")}, op.Delete{Key: []byte("{s}short1")}, op.Delete{Key: []byte("{s}4")})
+		if err := snap.Persist(&s); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if allocated >= size {
+		t.Errorf("the snapshot has allocated %d bytes, want less than one value of %d", allocated, size)
+	}
+	if got := restored(t, s.Bytes()); got.Mark().Digest != want || got.state.records.cache.Len() != 2*values {
+		t.Errorf("digest %016x with %d records, want %016x with %d", got.Mark().Digest, got.state.records.cache.Len(), want, 2*values)
 	}
 }

@@ -3,8 +3,9 @@ package budget
 import (
 	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/heaplimit"
 )
 
 // Memory that clients have returned still belongs to the process. This file limits how much that is.
@@ -26,9 +27,9 @@ func (b *Budget) littered() bool {
 	return b.Garbage > 0 && b.used.Load()-b.Lent()+b.returned.Load() > b.Limit()+b.Garbage
 }
 
-// awaitCollection waits for the garbage collector if that is needed, but not for so long that the client would seem to stall.
-func (b *Budget) awaitCollection(interrupted <-chan struct{}) {
-	collected := b.collect()
+// awaitCollection waits for the garbage collector if that is needed before a reservation of n bytes is used, but not for so long that the client would seem to stall.
+func (b *Budget) awaitCollection(n int, interrupted <-chan struct{}) {
+	collected := b.collect(n)
 	if collected == nil {
 		return
 	}
@@ -41,12 +42,12 @@ func (b *Budget) awaitCollection(interrupted <-chan struct{}) {
 
 // collect starts the garbage collector if it is needed. The channel is closed after the collection; nil means none. All who wait share one collection.
 // The Go runtime also has a limit, but a collection takes a while, and meanwhile clients could take as much memory again.
-func (b *Budget) collect() <-chan struct{} {
+func (b *Budget) collect(n int) <-chan struct{} {
 	run := runtime.GC
 	switch {
 	case b.swollen():
 		run = debug.FreeOSMemory
-	case !b.littered():
+	case !b.littered() && !heaplimit.Lacks(2*n): // as much again for the copies in the log and the records
 		return nil
 	}
 	b.mu.Lock()
@@ -74,7 +75,5 @@ func (b *Budget) swollen() bool {
 	if b.Garbage == 0 || b.Used() < b.Limit()/2 {
 		return false
 	}
-	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
-	metrics.Read(s)
-	return s[0].Value.Uint64()-s[1].Value.Uint64() > s[2].Value.Uint64()+uint64(b.Garbage/8)
+	return heaplimit.Excess() > b.Garbage/8
 }

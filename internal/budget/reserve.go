@@ -122,7 +122,7 @@ func (a *Account) await(n int, kind waitKind, p Purpose, describe func() claim.C
 		}
 	}
 	if n > 2*Allowance && a.node != nil {
-		a.node.budget.awaitCollection(a.interruption())
+		a.node.budget.awaitCollection(n, a.interruption())
 	}
 	return nil
 }

@@ -37,8 +37,8 @@ func Divide(total, clients int64) Shares {
 	return s
 }
 
-// working returns the share Working. With the idle part of Clients, it holds the copies of the largest write: one of 16 MiB from a total
-// of 512 MiB on, and one of 9 MiB at 256 MiB. TestNodesStayWithinTheirMemory checks that.
+// working returns the share Working. With the idle part of Clients, it holds the copies of a write of 16 MiB, from a total
+// of 256 MiB on. TestNodesStayWithinTheirMemory checks that.
 func working(total int64) int64 {
 	ample := max(108*mib+total/16, 156*mib)
 	affordable := max(total/8*3-36*mib, total/5)

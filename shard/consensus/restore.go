@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/sys/heaplimit"
 )
 
 // When Raft installs a snapshot, it keeps the follower's log. That log can then be wrong in three
@@ -81,11 +83,19 @@ func (f *replicaFSM) apply(logs []*raft.Log) []any {
 	f.replica.host.snapshots.logs.add(f.replica.compactor.applied.add(logs))
 	f.replica.ownTerms.note(logs)
 	f.replica.commits.commit(logs)
+	heaplimit.MakeRoom(dataBytes(logs)) // for their records
 	begun := time.Now()
 	results := f.BatchingFSM.ApplyBatch(logs)
 	f.replica.applying.note(logs[0].Index, last.Index, time.Since(begun))
 	f.replica.leadership.committed(entryID{last.Index, last.Term})
 	return results
+}
+
+func dataBytes(logs []*raft.Log) (bytes int) {
+	for _, l := range logs {
+		bytes += len(l.Data)
+	}
+	return bytes
 }
 
 // Snapshot returns an error if some entries were not applied that Raft counts as applied.

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -216,8 +217,15 @@ func TestReadersShareAnEntryThatIsTooLongForTheCache(t *testing.T) {
 	if err := c.GetLog(1, &got); err != nil || under.reads > 0 || got.Term != 1 || !slices.Equal(got.Data, long.Data) {
 		t.Errorf("after %d reads of the log: term %d, %d bytes, %v", under.reads, got.Term, len(got.Data), err)
 	}
+	runtime.GC() // the data is garbage, and its term is still known
+	if term, known := c.longCommand(1); !known || term != 1 {
+		t.Errorf("the long entry has term %d, known %t; want 1", term, known)
+	}
 	if err := errors.Join(c.DeleteRange(1, 2), c.StoreLogs([]*raft.Log{entry(1, 2, 3000)})); err != nil {
 		t.Fatal(err)
+	}
+	if _, known := c.longCommand(1); known {
+		t.Error("the term of a deleted entry is known")
 	}
 	if err := c.GetLog(1, &got); err != nil || got.Term != 2 {
 		t.Errorf("the entry that has replaced it has term %d, %v; want 2", got.Term, err)

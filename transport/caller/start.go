@@ -37,7 +37,7 @@ func (c *Caller) Start(o op.Op, opts Options, reply op.Replier) {
 		return
 	}
 	a.complete()
-	c.inside.Answer(a.req, a)
+	c.inside.Answer(a.takeRequest(), a)
 }
 
 // begin sets reply as the receiver of the result. The time limit starts now.
@@ -87,7 +87,7 @@ func (a *call) Reply(res op.Result) {
 // call belongs to Reply.
 func (a *call) bundle(leader string) bool {
 	first, named := a.node, a.table.nodes[leader]
-	if named == nil || named == first || a.verdictFor(named) != origin.Proceed {
+	if a.req.Raw == nil || named == nil || named == first || a.verdictFor(named) != origin.Proceed {
 		return false
 	}
 	a.node, a.made = named, 2

@@ -175,7 +175,7 @@ type localNode struct{ sibling }
 
 func (n *localNode) ask(ctx context.Context, _ time.Time, a *call) (op.Result, error) {
 	answer := &localAnswer{hold: a.opts.Hold, origin: a.origin, encoded: make(chan []byte, 1)}
-	n.host.Answer(a.req, answer)
+	n.host.Answer(a.takeRequest(), answer)
 	var encoded []byte
 	select {
 	case encoded = <-answer.encoded:
@@ -290,7 +290,7 @@ func (n remoteNode) limit(ctx context.Context, until time.Time, a *call) (contex
 func (n remoteNode) ask(ctx context.Context, until time.Time, a *call) (op.Result, error) {
 	ctx, cancel := n.limit(ctx, until, a)
 	defer cancel()
-	res := n.host.Forward(ctx, n.id, a.req)
+	res := n.host.Forward(ctx, n.id, a.takeRequest())
 	switch {
 	case res.Err == nil || res.Err.Node != n.id:
 		return res, nil

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/gather"
 )
 
 var errBusy = errors.New("busy")
@@ -14,7 +16,8 @@ var errBusy = errors.New("busy")
 // Call sends a request to a node, for its Config.Handle, and returns the answer. It
 // waits reconnectWait for a lost connection, unless the node is gone, and callTimeout in
 // all unless ctx ends sooner. ErrUnreachable means that the request was certainly not handled; after any
-// other error it may have been. A [RemoteError] is the handler's own.
+// other error it may have been. A [RemoteError] is the handler's own. A request of a megabyte or more is
+// not copied, and must never change.
 func (n *Network) Call(ctx context.Context, node string, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -26,16 +29,26 @@ func (n *Network) Call(ctx context.Context, node string, request []byte) ([]byte
 	if err != nil {
 		return nil, err
 	}
-	return s.exchange(ctx, kindCall, "", callOf(ctx, request))
+	return s.call(ctx, request)
 }
 
-// callOf encodes a call: how long the caller waits, and the request.
-func callOf(ctx context.Context, request []byte) func([]byte) []byte {
-	return func(b []byte) []byte {
-		deadline, _ := ctx.Deadline()
-		ms := (time.Until(deadline) + time.Millisecond - 1).Milliseconds() // rounded up, so that the handler never gives up first
-		return append(binary.AppendUvarint(b, uint64(max(1, ms))), request...)
+// call sends how long the caller waits, and the request.
+func (c *outbound) call(ctx context.Context, request []byte) ([]byte, error) {
+	if len(request) < gather.Long {
+		return c.exchange(ctx, kindCall, "", func(b []byte) []byte { return append(appendTimeLeft(ctx, b), request...) })
 	}
+	encode := func(b *gather.Buffer) {
+		b.B = appendTimeLeft(ctx, b.B)
+		b.Append(request)
+	}
+	return c.exchangeBy(ctx, func(id uint64) error { return c.out.putLong(ctx, gatherFrame(kindCall, id, "", encode)) })
+}
+
+// appendTimeLeft rounds up, so that the handler never gives up first.
+func appendTimeLeft(ctx context.Context, b []byte) []byte {
+	deadline, _ := ctx.Deadline()
+	ms := (time.Until(deadline) + time.Millisecond - 1).Milliseconds()
+	return binary.AppendUvarint(b, uint64(max(1, ms)))
 }
 
 // CallAt is Call to whichever node listens at an address. It opens a connection for this call alone.
@@ -51,7 +64,7 @@ func (n *Network) CallAt(ctx context.Context, addr string, request []byte) ([]by
 	running.Go(func() { _ = c.run() })
 	defer running.Wait()
 	defer c.end(ErrClosed)
-	return c.exchange(ctx, kindCall, "", callOf(ctx, request))
+	return c.call(ctx, request)
 }
 
 // decodeCall returns how long the caller waits, at most limit, and its request.
@@ -100,11 +113,19 @@ func (c *inbound) handle(f frame, timeout time.Duration, request []byte) {
 	defer cancel()
 	reply, err := c.net.cfg.Handle(ctx, c.from, request)
 	if err == nil {
-		err = c.out.put(ctx, kindReply, f.id, "", func(b []byte) []byte { return append(b, reply...) })
+		err = c.putReply(ctx, f.id, reply)
 	}
 	if refusal, ok := err.(interface{ Refused() bool }); ok && refusal.Refused() { // not a wrapped one: the call may have done something
 		c.out.post(kindRefused, f.id, appendText(err.Error()))
 	} else if err != nil {
 		c.failed(f.id, err)
 	}
+}
+
+// putReply does not copy a long reply.
+func (c *inbound) putReply(ctx context.Context, id uint64, reply []byte) error {
+	if len(reply) < gather.Long {
+		return c.out.put(ctx, kindReply, id, "", func(b []byte) []byte { return append(b, reply...) })
+	}
+	return c.out.putLong(ctx, gatherFrame(kindReply, id, "", func(b *gather.Buffer) { b.Append(reply) }))
 }

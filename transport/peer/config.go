@@ -47,7 +47,7 @@ type Config struct {
 	Certs *certs.Directory
 
 	// Handle answers a call from another node. It runs on at most MaxCalls goroutines, and must
-	// return soon after ctx ends, because Close waits for it. It may keep the request. The caller
+	// return soon after ctx ends, because Close waits for it. It may keep the request, and must not change its answer. The caller
 	// gets the text of an error. Calls of a node that is not a member run one after the other. nil
 	// refuses calls. If an error has a method Refused that returns true, the caller gets ErrUnreachable.
 	Handle func(ctx context.Context, from From, request []byte) ([]byte, error)

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/ringraft/ringraft/internal/sys/heaplimit"
 )
 
 // partSize is how many bytes of a long frame leave at once. Whatever else is to be sent leaves
@@ -105,6 +107,7 @@ func (r *frameReader) begin(first frame) error {
 	b, size := first.payload, len(first.payload)+int(first.id)
 	if r.room.take(size) {
 		r.held = size
+		heaplimit.MakeRoom(2 * size) // for the frame, and for its record
 		return nil
 	}
 	if len(b) < headSize+minBodySize {

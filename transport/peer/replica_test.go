@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
@@ -427,6 +429,32 @@ func TestEveryMessageHasADeadline(t *testing.T) {
 			if took := time.Since(start); !errors.Is(err, errTimeout) || took != test.want {
 				t.Errorf("%s: %v after %v, want a passed deadline after %v", name, err, took, test.want)
 			}
+		}
+	})
+}
+
+func TestLongEntriesCrossWithoutACopyAtTheLeader(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		_, _, _, from, to := pair(t, nil)
+		sent := &raft.AppendEntriesRequest{Term: 3, Entries: []*raft.Log{
+			{Index: 1, Data: []byte("short")},
+			{Index: 2, Data: bytes.Repeat([]byte("long"), gather.Long/2), Extensions: []byte("behind")},
+			{Index: 3, Data: bytes.Repeat([]byte("last"), gather.Long/4)},
+		}}
+		want := appendRequest(nil, sent)
+		serveRaft(t, to, func(rpc raft.RPC) (any, error) {
+			if got := appendRequest(nil, rpc.Command); !bytes.Equal(got, want) {
+				t.Errorf("the request of %d bytes differs from the %d that were sent", len(got), len(want))
+			}
+			return accept(rpc)
+		})
+		var answer raft.AppendEntriesResponse
+		if err := from.AppendEntries("b/1/1", "b/1/1", sent, &answer); err != nil || !answer.Success {
+			t.Errorf("%+v, %v", answer, err)
+		}
+		frame := gatherFrame(kindAppend, 1, "b/1/1", func(b *gather.Buffer) { gatherEntries(b, sent) })
+		if len(frame.B) > 100 {
+			t.Errorf("%d bytes were copied", len(frame.B))
 		}
 	})
 }

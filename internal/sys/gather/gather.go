@@ -1,5 +1,5 @@
 // Package gather builds a message that refers to its long values, instead of copying them. So the log and the connections to all
-// followers share one copy of a long entry.
+// followers share one copy of a long entry, and a snapshot needs none of a long record.
 package gather
 
 // Long is the length in bytes from which a value is worth a write of its own.
@@ -31,6 +31,30 @@ func (b *Buffer) Append(data []byte) {
 
 // Len returns the length of the message in bytes.
 func (b *Buffer) Len() int { return len(b.B) + b.bytes }
+
+// Memory returns how many bytes the buffer keeps in memory.
+func (b *Buffer) Memory() int { return cap(b.B) + b.bytes }
+
+// Each calls use with the pieces from a position on, until it fails.
+func (b *Buffer) Each(from int, use func(piece []byte) error) error {
+	for from < b.Len() {
+		piece := b.From(from)
+		if err := use(piece); err != nil {
+			return err
+		}
+		from += len(piece)
+	}
+	return nil
+}
+
+// Bytes returns a copy of the message in one piece.
+func (b *Buffer) Bytes() []byte {
+	whole := make([]byte, 0, b.Len())
+	for len(whole) < b.Len() {
+		whole = append(whole, b.From(len(whole))...)
+	}
+	return whole
+}
 
 // From returns the bytes from a position to the end of their piece. They are empty only at the end of the message.
 func (b *Buffer) From(position int) []byte {

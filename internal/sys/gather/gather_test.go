@@ -25,10 +25,11 @@ func TestPiecesAreTheMessage(t *testing.T) {
 		}
 		from := rapid.IntRange(0, len(want)).Draw(t, "from")
 		var got []byte
-		for piece := b.From(from); len(piece) > 0; piece = b.From(from + len(got)) {
+		_ = b.Each(from, func(piece []byte) error {
 			got = append(got, piece...)
-		}
-		if !bytes.Equal(got, want[from:]) {
+			return nil
+		})
+		if !bytes.Equal(got, want[from:]) || !bytes.Equal(b.Bytes(), want) {
 			t.Fatalf("the %d bytes from %d on differ from the %d that were appended", len(got), from, len(want)-from)
 		}
 	})

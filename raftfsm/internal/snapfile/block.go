@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ringraft/ringraft/internal/compressed"
-	"github.com/ringraft/ringraft/internal/sys/longcopy"
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 )
@@ -37,8 +37,16 @@ func AppendBlockHead(b []byte, slot uint16, version uint64) []byte {
 	return binary.BigEndian.AppendUint64(b, version)
 }
 
-// AppendRecord adds a record to a block.
-func AppendRecord(b []byte, ref lru.Ref) []byte {
+// AppendRecord adds a record to a block. It refers to a long value, which the cache never writes over.
+func AppendRecord(b *gather.Buffer, ref lru.Ref) {
+	b.B = appendRecordHead(b.B, &ref)
+	b.Append(ref.Value)
+}
+
+const _ = uint(gather.Long - lru.Lasting - 1)
+
+// appendRecordHead appends all that stands before the value.
+func appendRecordHead(b []byte, ref *lru.Ref) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(len(ref.Key)))
 	b = binary.BigEndian.AppendUint32(b, uint32(len(ref.Value)))
 	b = binary.BigEndian.AppendUint64(b, ref.Version)
@@ -64,8 +72,7 @@ func AppendRecord(b []byte, ref lru.Ref) []byte {
 		flags |= flagCompressed
 	}
 	b = append(b, flags)
-	b = append(b, ref.Key...)
-	return longcopy.Append(b, ref.Value)
+	return append(b, ref.Key...)
 }
 
 // Block reads an encoded block: next steps to the next record, until it is false;
@@ -79,7 +86,8 @@ type Block struct {
 	Item lru.Item // its value aliases the block
 	err  error
 
-	rest []byte
+	rest      []byte
+	lastValue []byte // if rest ends before the value of its last record
 }
 
 func openBlock(b []byte) (*Block, error) {
@@ -103,13 +111,21 @@ func (b *Block) next() bool {
 	}
 	head, body := b.rest[:RecordHead], b.rest[RecordHead:]
 	key, value := uint64(binary.BigEndian.Uint32(head)), uint64(binary.BigEndian.Uint32(head[4:]))
-	if key+value > uint64(len(body)) {
+	var valueBytes []byte
+	switch {
+	case key+value <= uint64(len(body)):
+		valueBytes = body[key : key+value : key+value]
+		b.rest = body[key+value:]
+	case key == uint64(len(body)) && value == uint64(len(b.lastValue)):
+		valueBytes = b.lastValue
+		b.rest = nil
+	default:
 		b.err = fmt.Errorf("slot %d: a record of %d bytes is cut off", b.Slot, key+value)
 		return false
 	}
-	b.Key, b.rest = body[:key], body[key+value:]
+	b.Key = body[:key]
 	b.Item = lru.Item{
-		Value:     body[key : key+value : key+value],
+		Value:     valueBytes,
 		Version:   binary.BigEndian.Uint64(head[8:]),
 		Deadline:  int64(binary.BigEndian.Uint64(head[16:])),
 		Stamp:     binary.BigEndian.Uint64(head[24:]),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
@@ -55,6 +56,19 @@ func (t *Tally) AddRecords(b *Block, encoded []byte, visit func(*Block) (more bo
 		}
 	}
 	return b.err
+}
+
+// AddGathered is AddRecords for those that AppendRecord has put into a buffer, from a position on.
+func (t *Tally) AddGathered(b *Block, records *gather.Buffer, from int) error {
+	for from < records.Len() {
+		short := records.From(from)
+		b.lastValue = records.From(from + len(short))
+		if err := t.AddRecords(b, short, nil); err != nil {
+			return err
+		}
+		from += len(short) + len(b.lastValue)
+	}
+	return nil
 }
 
 // AddSession adds a session block and returns what it holds.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/origin"
+	"github.com/ringraft/ringraft/internal/sys/heaplimit"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -59,11 +60,12 @@ func (f *Forwarder) Forward(ctx context.Context, node string, req op.Request) op
 			return f.Peers.CallPromptly(ctx, node, request, begun)
 		}
 	}
+	lost := lostKind(req) // now, so that a long command is garbage once it is encoded
 	b, err := call(ctx, node, req.AppendTo([]byte{byte(peercall.Serve)}))
 	if err != nil {
-		return op.Fail(peercall.NoAnswerError(lostKind(req), node, err))
+		return op.Fail(peercall.NoAnswerError(lost, node, err))
 	}
-	return peercall.DecodeAnswer(lostKind(req), node, b)
+	return peercall.DecodeAnswer(lost, node, b)
 }
 
 // RequestsIn returns for how many requests of clients an operation counts when it is forwarded.
@@ -161,7 +163,11 @@ func (f *Forwarder) serveEncoded(request []byte, reply op.Replier) {
 // encodedReply encodes an answer at once, since it must not keep the answer's memory.
 type encodedReply chan []byte
 
-func (r encodedReply) Reply(res op.Result) { r <- res.AppendTo(make([]byte, 0, encodedSize(&res))) }
+func (r encodedReply) Reply(res op.Result) {
+	size := encodedSize(&res)
+	heaplimit.MakeRoom(size)
+	r <- res.AppendTo(make([]byte, 0, size))
+}
 
 // encodedSize is an estimate. A buffer that grows step by step would copy large answers several times.
 func encodedSize(res *op.Result) int { return res.Payload() + 64*(1+len(res.Items)) }

@@ -68,13 +68,10 @@ func sealedSegment(records []byte) []byte {
 }
 
 // entryRecord returns the record of an entry in one piece.
-func entryRecord(id ID, e *raft.Log) (record []byte) {
+func entryRecord(id ID, e *raft.Log) []byte {
 	var b gather.Buffer
 	appendEntry(&b, id, e)
-	for len(record) < b.Len() {
-		record = append(record, b.From(len(record))...)
-	}
-	return record
+	return b.Bytes()
 }
 
 // FuzzRecord reads anything as a record, with a checksum that matches.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/sys/gather"
+
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
@@ -102,5 +104,34 @@ func TestDamageOfAnEntryInPartsIsReported(t *testing.T) {
 			t.Errorf("at byte %d: got %v, want %v", offset, err, ErrCorrupt)
 		}
 		record[offset] ^= 1
+	}
+}
+
+func TestLongEntriesAreWrittenWithoutACopy(t *testing.T) {
+	t.Parallel()
+	for _, segmentBytes := range []int{testSegment, 16 * gather.Long} {
+		d, id := newFakeDisk(1), ID{1, 1}
+		l, err := open(t.Context(), d, Config{SegmentBytes: segmentBytes})
+		if err != nil {
+			t.Fatal(err)
+		}
+		v := createView(t, l, id)
+		var all state
+		for _, sizes := range [][]int{{gather.Long}, {5, gather.Long + 3, gather.Long + 1, 0}, {gather.Long - 1, gather.Long + 2}} {
+			first := len(all)
+			for _, size := range sizes {
+				all = append(all, randomEntry(uint64(len(all)+1), size))
+			}
+			store(t, v, all[first:]...)
+		}
+		if err := l.Close(); err != nil {
+			t.Fatal(err)
+		}
+		want(t, openLog(t, d), id, all)
+	}
+	var b gather.Buffer
+	appendEntry(&b, ID{1, 1}, randomEntry(1, gather.Long))
+	if len(b.B) > 100 {
+		t.Errorf("%d bytes of a long entry were copied", len(b.B))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/sys/gather"
+	"github.com/ringraft/ringraft/internal/sys/heaplimit"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
@@ -97,6 +98,7 @@ func (v *View) read(p place, i uint64) ([]byte, record, error) {
 	if seg == nil {
 		return nil, record{}, fmt.Errorf("%w: %s is not there", ErrCorrupt, segmentName(p.segment))
 	}
+	heaplimit.MakeRoom(2 * int(p.size)) // for the entry, and for its record
 	raw := make([]byte, p.size)
 	if _, err := seg.file.ReadAt(raw, int64(p.off)); err != nil {
 		return nil, record{}, fmt.Errorf("read %s: %w", segmentName(p.segment), err)

@@ -199,15 +199,11 @@ func put(seg *segment, off int64, b *gather.Buffer, from int) error {
 
 // writePieces writes b from a position on, at an offset of a segment.
 func writePieces(seg *segment, off int64, b *gather.Buffer, from int) error {
-	for from < b.Len() {
-		piece := b.From(from)
-		if err := write(seg, off, piece); err != nil {
-			return err
-		}
-		from += len(piece)
+	return b.Each(from, func(piece []byte) error {
+		at := off
 		off += int64(len(piece))
-	}
-	return nil
+		return write(seg, at, piece)
+	})
 }
 
 func write(seg *segment, off int64, b []byte) error {
