@@ -1,0 +1,192 @@
+package raftfsm
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/testkit/allocs"
+	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
+)
+
+const pageCount, pageSize = 500, 12_000
+
+func pageKey(i int) []byte { return fmt.Append(nil, "page:", i) }
+
+// withPages returns a group whose pages expire after a second.
+func withPages(t *testing.T, level uint64, compressed bool) *FSM {
+	f := limitedAt(level, op.DefaultMaxBytes)
+	for i := range pageCount {
+		var o op.Write = op.Set{Key: pageKey(i), Value: cachevalue.Model(0).Value(uint64(i), pageSize), TTL: 1000}
+		if compressed {
+			o = compressWith(nil, o)
+		}
+		if res := do(t, f, 1, o)[0]; res.Err != nil {
+			t.Fatal(res.Err)
+		}
+	}
+	return f
+}
+
+func onEachPage(operation func(key []byte) op.Op) (ops []op.Op) {
+	for i := range pageCount {
+		ops = append(ops, operation(pageKey(i)))
+	}
+	return ops
+}
+
+// TestApplyLoadsNoValueThatItDoesNotRead at the level of release 1.5.0 too, whose entries a newer program replays.
+func TestApplyLoadsNoValueThatItDoesNotRead(t *testing.T) {
+	present := op.Cond{Kind: op.CondPresent}
+	var compares []op.Compare
+	for i := range pageCount {
+		compares = append(compares, op.Compare{Key: pageKey(i), Cond: present})
+	}
+	operations := map[string]func(key []byte) op.Op{
+		"expire":             func(key []byte) op.Op { return op.Expire{Key: key, TTL: 5000} },
+		"conditional expire": func(key []byte) op.Op { return op.Expire{Key: key, TTL: 5000, Cond: present} },
+		"delete":             func(key []byte) op.Op { return op.Delete{Key: key, Cond: present} },
+		"stat":               func(key []byte) op.Op { return op.Stat{Key: key} },
+		"replace":            func(key []byte) op.Op { return op.Set{Key: key, Value: []byte("v"), Cond: present} },
+	}
+	for name, operation := range operations {
+		ops := onEachPage(operation)
+		for _, compressed := range []bool{false, true} {
+			for level, writes := range map[uint64][]op.Write{
+				60:            {op.Txn{Compares: compares, Then: ops}},
+				compat.Newest: {op.Prepare{Attempt: attemptOf(1, 1), Compares: compares, Ops: ops, Lean: true}, op.Finish{Attempt: attemptOf(1, 1), Commit: true}},
+			} {
+				f := withPages(t, level, compressed)
+				entry := entryOf(2, nil, writes...)
+				var results []op.Result
+				allocated := allocs.By(func() { results = applyEntry(t, f, entry) })
+				if res := results[0]; res.Err != nil || res.Unmet || len(res.Results) != pageCount || results[len(results)-1].Err != nil {
+					t.Fatalf("%s: %v, unmet %t, %d results", name, res.Err, res.Unmet, len(res.Results))
+				}
+				if perKey := allocated / pageCount; perKey > pageSize/4 {
+					t.Errorf("%s in %s, compressed %t: %d bytes are allocated for each value of %d", name, writes[0].Code(), compressed, perKey, pageSize)
+				}
+			}
+		}
+	}
+}
+
+// TestALeanPartEndsAsAWholeOne whatever happens to its record before the decision arrives.
+func TestALeanPartEndsAsAWholeOne(t *testing.T) {
+	t.Parallel()
+	key := pageKey(0)
+	for name, meanwhile := range map[string]func(f *FSM) *FSM{
+		"nothing":    func(f *FSM) *FSM { return f },
+		"a snapshot": func(f *FSM) *FSM { return restored(t, persist(t, takeSnapshot(t, f))) },
+		"the old deadline": func(f *FSM) *FSM {
+			for now := int64(1000); now < 4000; now += 700 {
+				do(t, f, now, op.Sweep{Limit: 1 << 20})
+			}
+			return f
+		},
+	} {
+		for _, compressed := range []bool{false, true} {
+			for _, commit := range []bool{false, true} {
+				var got [2]op.Result
+				for i, lean := range []bool{false, true} {
+					f := withPages(t, compat.Newest, compressed)
+					prepare := op.Prepare{Attempt: attemptOf(1, 1), Ops: []op.Op{op.Expire{Key: key, TTL: 60_000}}, Lean: lean}
+					if res := do(t, f, 2, prepare)[0]; res.Err != nil || lean && f.state.txns.Bytes() > 1000 {
+						t.Fatalf("%v; the part has %d bytes", res.Err, f.state.txns.Bytes())
+					}
+					f = meanwhile(f)
+					do(t, f, 4000, op.Finish{Attempt: prepare.Attempt, Commit: commit})
+					got[i] = get(f, string(key), 5000)
+					if f.Mark().Digest != recount(t, f) {
+						t.Errorf("%s: the digest is not that of the records", name)
+					}
+				}
+				whole, lean := got[0], got[1]
+				if whole.Found != commit || lean.Found != commit || lean.TTL != whole.TTL || !bytes.Equal(lean.Value, whole.Value) {
+					t.Errorf("%s, compressed %t, commit %t: found %t with TTL %d and %d bytes; want %t, %d and %d",
+						name, compressed, commit, lean.Found, lean.TTL, len(lean.Value), commit, whole.TTL, len(whole.Value))
+				}
+			}
+		}
+	}
+}
+
+func TestARecordOfALeanPartIsEvictedOnlyIfItCouldBeAfterTheCommit(t *testing.T) {
+	t.Parallel()
+	value := strings.Repeat("v", pageSize)
+	f := flushable(1<<20, rule.VolatileLRU)
+	for _, key := range []string{"renewed", "persisted"} {
+		do(t, f, 1, op.Set{Key: []byte(key), Value: []byte(value), TTL: 1000})
+	}
+	a := attemptOf(1, 1)
+	do(t, f, 2, op.Prepare{Attempt: a, Ops: []op.Op{op.Expire{Key: []byte("renewed"), TTL: 9000}, op.Expire{Key: []byte("persisted")}}, Lean: true})
+	for i := range 200 {
+		if res := do(t, f, 3, op.Set{Key: pageKey(i), Value: []byte(value), TTL: 1000})[0]; res.Err != nil {
+			t.Fatal(res.Err)
+		}
+	}
+	if res := do(t, f, 4, op.Finish{Attempt: a, Commit: true})[0]; res.Err != nil {
+		t.Fatal(res.Err)
+	}
+	if res := get(f, "renewed", 4); res.Found {
+		t.Errorf("an evicted key has returned with %d bytes", len(res.Value))
+	}
+	if res := get(f, "persisted", 4); string(res.Value) != value || res.TTL != 0 {
+		t.Errorf("the key without a deadline has %d bytes and TTL %d", len(res.Value), res.TTL)
+	}
+}
+
+// stingyReader has memory for so many bytes.
+type stingyReader struct {
+	most  int
+	asked []int
+}
+
+func (r *stingyReader) Reserve(bytes int) bool {
+	r.asked = append(r.asked, bytes)
+	return bytes <= r.most
+}
+
+func TestAReadLoadsNothingBeforeItHasTheMemory(t *testing.T) {
+	f := withPages(t, compat.Newest, true)
+	long := bytes.Repeat(cachevalue.Model(0).Value(0, pageSize), 80)
+	do(t, f, 1, compressWith(nil, op.Set{Key: []byte("long"), Value: long}))
+	var keys [][]byte
+	for i := range 80 {
+		keys = append(keys, pageKey(i))
+	}
+	for _, o := range []op.Read{op.Get{Key: []byte("long")}, op.GetRange{Key: []byte("long"), End: -1}, op.MGet{Keys: keys}} {
+		reader := new(stingyReader)
+		var res op.Result
+		allocated := allocs.By(func() { res, _ = f.ReadAt(0, o, Reading{Clock: 1, Reader: reader}) })
+		if kindOf(res) != op.KindOutOfMemory || len(reader.asked) != 1 || allocated > len(long)/10 {
+			t.Fatalf("%s: %v after %d allocated bytes; it has asked for %v", o.Code(), res.Err, allocated, reader.asked)
+		}
+		reader.most = reader.asked[0]
+		res, _ = f.ReadAt(0, o, Reading{Clock: 1, Reader: reader})
+		if size := res.Payload(); res.Err != nil || size < reader.most*9/10 || size > reader.most*11/10 {
+			t.Errorf("%s with %d bytes reserved: an answer of %d, %v", o.Code(), reader.most, size, res.Err)
+		}
+	}
+}
+
+func TestAHeadHasOnlyAShortValue(t *testing.T) {
+	t.Parallel()
+	for _, compressed := range []bool{false, true} {
+		f := withPages(t, compat.Newest, compressed)
+		whole := f.Read(op.Get{Key: pageKey(0), Inspect: true}, 1, nil)
+		length := int64(len(whole.Value))
+		for most, want := range map[int64][]byte{length: whole.Value, length - 1: nil} {
+			res := f.Read(op.InspectHead{Key: pageKey(0), Most: most}, 1, nil)
+			next := slices.Concat(whole.Next, []byte{0, 0, 0, 0, 0, 0, byte(length >> 8), byte(length)})
+			if !bytes.Equal(res.Value, want) || res.Version != whole.Version || res.TTL != whole.TTL || !bytes.Equal(res.Next, next) {
+				t.Errorf("compressed %t, up to %d bytes: %d bytes, version %d, TTL %d, next %x", compressed, most, len(res.Value), res.Version, res.TTL, res.Next)
+			}
+		}
+	}
+}
