@@ -85,12 +85,13 @@ func pageName(i int) string { return fmt.Sprintf("page:%020d", i) }
 
 // ageTag adds so many names to tag:all. Each fifth has a page.
 func (c patientConn) ageTag(names int) {
+	page := strings.Repeat("p", suite.OrLong(6000, 500))
 	for first := 0; first < names; first += 1000 {
 		members := []any{"tag:all"}
 		for i := first; i < first+1000; i++ {
 			members = append(members, pageName(i))
 			if i%5 == 0 {
-				_ = c.Send("SET", pageName(i), "v", "EX", 3600) // see must
+				_ = c.Send("SET", pageName(i), page, "EX", 3600) // see must
 			}
 		}
 		c.must("SADD", members...)
@@ -118,7 +119,7 @@ func TestAnOldTagIsInvalidatedAtOnce(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	names := suite.OrLong(50_000, 5_000_000)
-	c := livecluster.Start(t, 3, "--groups", "4", "--memory", "2GiB", "--maxmemory", fmt.Sprint(suite.OrLong(32<<20, 0)), "--maxmemory-policy", "volatile-lru")
+	c := livecluster.Start(t, 3, "--groups", "4", "--memory", "2GiB", "--maxmemory", fmt.Sprint(suite.OrLong(96<<20, 0)), "--maxmemory-policy", "volatile-lru")
 	dialPatiently(t, c.Nodes[0].RESP).fillUntilEviction()
 	for name, script := range invalidations {
 		t.Run(name, func(t *testing.T) {

@@ -58,8 +58,8 @@ func TestGoodClientsBesideHostileOnes(t *testing.T) {
 			withstandSiege(t, c, *siegeMemoryFlag*mib)
 			after := countKeys(t, c)
 			t.Logf("%d of %d keys are left", after, before)
-			if after < before/3 { // a script with the longest reply may take half of the memory for records
-				t.Errorf("no request needs that much memory")
+			if after < before/10*9 {
+				t.Errorf("want nine tenths: no request stores that much")
 			}
 		})
 	}
