@@ -14,7 +14,7 @@ BUILD = -trimpath -pgo=$(PGO) $(VCS)
 # The tests of whole clusters, in fake time and on processes. Each package of PROCESSES runs two clusters at a time, so these packages
 # run one after the other.
 SIMULATIONS = ./integration/sim/...
-PROCESSES = ./integration/process/... ./integration/redis ./integration/deploy
+PROCESSES = ./integration/process/... ./integration/redis ./integration/requests ./integration/deploy
 
 .PHONY: run help build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist programs image release check-chart clean
 

@@ -27,6 +27,7 @@ const (
 // sampleKeys are the commands that create the keys which samples may name.
 var sampleKeys = map[string]string{
 	"string": "SET string 10",
+	"number": "SET number 10",
 	"hash":   "HSET hash f 1 g 2 ; HEXPIRE hash 1000 FIELDS 1 g",
 	"list":   "RPUSH list 1 2 3",
 	"set":    "SADD set m n",
@@ -170,6 +171,7 @@ func samplePlaceholders(c *farCluster, site farSite) *strings.Replacer {
 	defer conn.Socket.Close()
 	replies := c.pipeline(conn, fmt.Sprintf("SCRIPT LOAD %q ; FUNCTION LOAD %q ; FUNCTION DUMP ; SET string 1 ; DUMP string", sampleScript, sampleLibrary))
 	return strings.NewReplacer(
+		"$value", "1",
 		"$script", strconv.Quote(sampleScript),
 		"$library", strconv.Quote(sampleLibrary),
 		"$sha", replies[0].Content(),

@@ -1,0 +1,26 @@
+// Package requests checks that no request can end a node, or empty its cache. It sends every command to real processes and to Redis.
+//
+// # Trials
+//
+// A seed chooses the features of a cluster (features_test.go). A trial on that cluster has three parts, which are also its name:
+//
+//   - A scene says how many keys there are, and how large they are (scenes_test.go).
+//   - A sample is a command with arguments (samples_test.go). Each command in the reply to COMMAND must have one.
+//   - A form is a way to send it: alone, in a pipeline, in MULTI, in a script (forms_test.go), through the Go client
+//     (goclient_test.go), or through HTTP (http_test.go).
+//
+// # Properties
+//
+// Each trial checks these (trial_test.go):
+//
+//  1. The replies, and the data afterwards, are those of Redis (replies_test.go).
+//  2. No process exceeds its --memory, also when it replays its log (watchdog_test.go).
+//  3. The request evicts about as much as it stores (eviction_test.go).
+//  4. A small write beside it gets no error, and waits for one such request at most (bystander_test.go).
+//  5. With ten times the data, its cost grows no faster than in Redis (growth_test.go).
+//
+// differences_test.go has the exceptions that the manual documents, and known_test.go the faults that are not fixed yet. share_test.go
+// says which trials a seed runs.
+//
+// See docs/internals/testing.md#every-request for the flags.
+package requests
