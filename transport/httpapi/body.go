@@ -9,7 +9,6 @@ import (
 	"runtime"
 
 	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/op"
 )
@@ -47,9 +46,10 @@ func (c *call) takeBody() *problem {
 		return p
 	}
 	c.body = body
+	c.client.account.SetPurpose(c.action.purpose())
 	copies := (bodyCopies - 1) * len(body)
 	if copies > budget.Allowance {
-		err := c.client.account.AwaitAs(budget.Storing, copies, func() claim.Claim { return c.claimOf(body) })
+		err := c.awaitCopies(copies)
 		if err != nil {
 			return c.bodyProblem(err)
 		}

@@ -23,7 +23,10 @@ func (c *call) readLongBody(length int) ([]byte, *problem) {
 		Src: yieldingReader{c.request.Body}, Arm: func(bool) error { return nil },
 		Memory: budget.Part{Account: c.client.account}, Trusted: true, MoreCopies: bodyCopies - 2, Claim: c.claimOfFile,
 	}
-	body, err := r.Take(length)
+	body, file, err := r.TakeLong(length)
+	if file != nil {
+		body, err = r.Load(c.purposeOfFile(file), file)
+	}
 	r.Begin()
 	if err != nil {
 		return nil, c.bodyProblem(err)
@@ -55,6 +58,40 @@ func (c *call) bodyProblem(err error) *problem {
 		return c.errNoMemory()
 	}
 	return &problem{status: http.StatusBadRequest, kind: "body", detail: "the body did not arrive: " + err.Error()}
+}
+
+// awaitCopies reserves the memory for the further copies of a body.
+func (c *call) awaitCopies(copies int) error {
+	account := c.client.account
+	purpose := c.action.purpose()
+	reserved := account.TryReserve(copies)
+	if !reserved {
+		purpose = c.purposeOf(c.body)
+	}
+	return account.AwaitAs(purpose, copies, func() claim.Claim { return c.claimOf(c.body) })
+}
+
+func (c *call) purposeOfFile(body *stream.Upload) budget.Purpose {
+	purpose := c.action.purpose()
+	body.View(func(body []byte) { purpose = c.purposeOf(body) })
+	return purpose
+}
+
+// purposeOf returns what a complete body needs memory for. A document counts as a value only if most of it will be stored.
+func (c *call) purposeOf(body []byte) budget.Purpose {
+	described := c.claimOf(body)
+	if c.action.takes == bytesType || described.Bytes() > int64(len(body)/2) {
+		return budget.Storing
+	}
+	return c.action.purpose()
+}
+
+// purpose returns what an action with a body needs memory for, apart from its values.
+func (a *action) purpose() budget.Purpose {
+	if a.takes == "Keys" && !a.writes {
+		return budget.Reading
+	}
+	return budget.Computing
 }
 
 func (c *call) claimOfFile(body *stream.Upload) (described claim.Claim) {
