@@ -37,6 +37,7 @@ type Node interface {
 type Room struct {
 	Spare     int64 // what records leave of their share
 	Evictable int64 // what eviction can add to that
+	Deficit   int64 // what eviction must free first, since the records exceed their share
 	Pending   int64 // what unfinished writes may return
 	Working   int64 // what the largest request may use on top, depending on its Purpose
 	// Assumed says that the node does not know its memory. Spare is then only for a request beyond half of the budget.
@@ -212,8 +213,11 @@ func (s *seat) lacksLocked(n int64) int64 {
 // grantLocked reserves n bytes beyond those that the account holds.
 func (s *seat) grantLocked(n int64, p Purpose) {
 	s.plain = s.charged.Load() - s.granted.Load()
-	s.setGrantedLocked(s.granted.Load() + s.lacksLocked(n))
-	s.working.Store(p.usesWorkingMemory())
+	lacks := s.lacksLocked(n)
+	s.setGrantedLocked(s.granted.Load() + lacks)
+	if lacks > 0 {
+		s.working.Store(p.usesWorkingMemory())
+	}
 	s.reserveLocked(max(s.reserved, s.account.held.Load()+n))
 	s.account.Progress(leastProgress)
 }

@@ -13,6 +13,8 @@ const (
 	Reading
 	// Storing is for a complete value on its way to the records. Keys are evicted up to its size, because it will take their place.
 	Storing
+	// Arriving is for a value that can wait in a file instead. It never evicts.
+	Arriving
 )
 
 // room returns the part of a node's room that the purpose may use.
@@ -20,7 +22,7 @@ func (p Purpose) room(all Room) Room {
 	if !p.usesWorkingMemory() {
 		all.Working = 0
 	}
-	if p == Reading {
+	if p == Reading || p == Arriving {
 		all.Evictable = 0
 	}
 	return all

@@ -2,6 +2,7 @@ package budget
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
@@ -21,6 +22,7 @@ func TestAPurposeDecidesWhatARequestEvicts(t *testing.T) {
 		"a script evicts what it lacks by itself":  {Computing, 0, 80 * mib, granted, 12 * mib},
 		"a script evicts nothing for other people": {Computing, 40 * mib, 40 * mib, waits, 0},
 		"an upload evicts nothing for them either": {Holding, 40 * mib, 40 * mib, waits, 0},
+		"a value that can wait in a file does not": {Arriving, 0, 60 * mib, tooLarge, 0},
 		"an upload evicts what it lacks by itself": {Holding, 0, 60 * mib, granted, 12 * mib},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -42,4 +44,44 @@ func TestAPurposeDecidesWhatARequestEvicts(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNothingIsEvictedForTheWorkingMemoryOfOthers(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const limit = 48 * mib
+		b := withRoom(limit, Room{Evictable: 200 * mib, Working: 80 * mib})
+		reader := b.Open(nil)
+		reader.SetPurpose(Reading)
+		ask(reader, 120*mib).want(t, "a long read", granted)
+		for _, size := range []int{2 * mib, 2 * mib, 4 * mib} {
+			writer := b.Open(nil)
+			writer.SetPurpose(Storing)
+			ask(writer, size)
+			defer writer.Close()
+		}
+		time.Sleep(3 * reviewPeriod)
+		if loan := b.Loan().Bytes; loan > 0 || b.room().Spare > 0 {
+			t.Errorf("the loan is %d MiB, and %d were evicted", loan/mib, b.room().Spare/mib)
+		}
+		reader.Close()
+	})
+}
+
+func TestAShortValueWaitsInsteadOfEvictingADeficit(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := withRoom(48*mib, Room{Evictable: 200 * mib, Deficit: 18 * mib})
+		subscriber := b.Open(nil)
+		subscriber.Add(47 * mib)
+		writer := b.Open(nil)
+		writer.SetPurpose(Storing)
+		r := ask(writer, 4*mib)
+		r.want(t, "beside a subscriber", waits)
+		if evicted := b.room().Spare; evicted > 0 {
+			t.Errorf("%d MiB were evicted beyond the deficit", evicted/mib)
+		}
+		subscriber.Close()
+		r.want(t, "after the subscriber", granted)
+	})
 }

@@ -128,14 +128,24 @@ func (r *review) roomAfterEviction(w *waiter) Room {
 	wanted := h.bytes - h.unsent + w.lacks()
 	_, room := r.roomFor(w, wanted)
 	mostSpare := wanted - (r.budget.Limit() - r.idle) - room.Working
-	switch {
-	case w.purpose == Storing:
-		mostSpare = max(wanted, r.drained().largest) + margin(r.budget.Limit())
-	case mostSpare > 0:
+	if mostSpare > 0 {
 		mostSpare += margin(r.budget.Limit())
+	}
+	if w.purpose == Storing {
+		mostSpare = max(mostSpare, max(wanted, r.largestValue())+margin(r.budget.Limit())-r.room.Deficit)
 	}
 	room.Evictable = min(room.Evictable, max(mostSpare-room.Spare, 0))
 	return room
+}
+
+// largestValue returns the bytes of the largest request that stays, and has no working memory.
+func (r *review) largestValue() (bytes int64) {
+	for _, h := range r.holders {
+		if !h.working.Load() {
+			bytes = max(bytes, h.request-afterDraining(h))
+		}
+	}
+	return bytes
 }
 
 // margin returns by how many bytes unreserved memory may exceed a limit.
@@ -154,8 +164,9 @@ func (r *review) grant(waiters []*waiter) {
 		wanted := h.bytes - h.unsent + n
 		room, best := r.roomFor(w, max(wanted, l.largest))
 		most := l.limit - r.idle + best.Spare + best.Evictable + best.Pending + best.Working
+		isSmall := l.admitsAsSmall(h, n)
 		switch {
-		case l.admitsAsSmall(h, n), l.admits(h, n, room) && (hasTurn || r.mayOvertake(w, l)):
+		case isSmall, l.admits(h, n, room) && (hasTurn || r.mayOvertake(w, l)):
 			if !hasTurn {
 				h.passed = overtaking{ticket: w.ticket, of: r.blocked[0].ticket}
 			}
@@ -168,7 +179,9 @@ func (r *review) grant(waiters []*waiter) {
 			if l.used > l.limit && h.request == l.largest {
 				r.budget.borrower.Store(h.seat) // first, so that the budget never looks exceeded
 			}
-			h.borrowed.Store(max(h.borrowed.Load(), l.excess(0)-room.Working))
+			if !isSmall { // the excess is that of others
+				h.borrowed.Store(max(h.borrowed.Load(), l.excess(0)-room.Working))
+			}
 			w.finish(nil)
 		case wanted > most && !l.isSmall(wanted):
 			h.waits = false
@@ -196,6 +209,9 @@ func (r *review) noteBorrower() Loan {
 		loan -= r.room.Working
 	}
 	loan = min(loan, r.borrowed())
+	if loan < min(r.room.Deficit, margin(l.limit)) { // it would evict far more than it has taken
+		loan = 0
+	}
 	return Loan{Bytes: max(loan, 0), Owner: h.account.ownerKey()}
 }
 

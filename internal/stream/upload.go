@@ -45,7 +45,11 @@ func (r *Reader) divert(arrived []byte, size int, arrival *pace) (*Upload, error
 	account := r.Memory.Account
 	var wanted bool
 	if len(arrived) == 0 {
-		wanted = account.NeedsEviction(r.memoryFor(size))
+		var err error
+		wanted, err = r.reserveWithoutEviction(r.memoryFor(size))
+		if err != nil {
+			return nil, r.skipRest(size, err)
+		}
 	} else {
 		slow := arrival.sample(len(arrived), size)
 		wanted = slow && account.Contended()
@@ -63,6 +67,19 @@ func (r *Reader) divert(arrived []byte, size int, arrival *pace) (*Upload, error
 		return nil, err
 	}
 	return u, nil
+}
+
+// reserveWithoutEviction waits for n bytes, unless only an eviction would free them. That may also turn out during the wait.
+func (r *Reader) reserveWithoutEviction(n int) (needsEviction bool, err error) {
+	account := r.Memory.Account
+	if account.NeedsEviction(n) {
+		return true, nil
+	}
+	err = r.awaitFor(budget.Arriving, n, nil)
+	if budget.IsFinal(err) {
+		return account.NeedsEviction(n), nil
+	}
+	return false, err
 }
 
 func (r *Reader) receive(u *Upload, arrived []byte) error {
