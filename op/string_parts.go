@@ -81,14 +81,23 @@ func (o Stat) onParts(r RecordsInParts) Result {
 	return res
 }
 
-func (o Expire) onParts(r RecordsInParts) Result { return o.apply(o.Cond.needs(r)) }
-func (o Delete) onParts(r RecordsInParts) Result { return o.apply(o.Cond.needs(r)) }
-func (o Set) onParts(r RecordsInParts) Result    { return o.apply(o.Cond.needs(r)) }
+func (o Expire) onParts(r RecordsInParts) Result { return o.apply(o.Cond.needs(r, o.Key)) }
+func (o Delete) onParts(r RecordsInParts) Result { return o.apply(o.Cond.needs(r, o.Key)) }
+func (o Set) onParts(r RecordsInParts) Result    { return o.apply(o.Cond.needs(r, o.Key)) }
 
 // needs returns the records for an operation that looks at a value only through its condition.
-func (c Cond) needs(r RecordsInParts) Records {
-	if !c.tells() {
+func (c Cond) needs(r RecordsInParts, key []byte) Records {
+	if !c.tells() || c.failsByLength(r, key) {
 		return r.Outlines()
 	}
 	return r
+}
+
+// failsByLength reports whether the condition wants a value that is as long as neither the string at key nor its outline.
+func (c Cond) failsByLength(r RecordsInParts, key []byte) bool {
+	if c.Kind != CondValue || c.Show {
+		return false
+	}
+	outline, _ := r.Outlines().Lookup(key)
+	return r.Length(key) != len(c.Value) && outline.Length() != len(c.Value)
 }

@@ -328,7 +328,7 @@ func runSet(t *Tx, q Request, r *wire.Reply) error {
 		return err
 	}
 	rec, found := o.lookup(t, q.Args[0])
-	refused, err := o.refuses(rec, found)
+	refused, err := o.refuses(t, q.Args[0])
 	switch {
 	case err != nil:
 		return err
@@ -370,16 +370,17 @@ func (o *setOptions) locks() bool { return o.cond == "nx" }
 // compares reports whether the condition is about the old value.
 func (o *setOptions) compares() bool { return strings.HasPrefix(o.cond, "if") }
 
-// lookup returns the record at key. It reads the value only if the command needs it.
+// lookup returns the record at key. It reads the value only if the command returns it.
 func (o *setOptions) lookup(t *Tx, key []byte) (op.Record, bool) {
-	if o.get || o.compares() {
+	if o.get {
 		return t.Lookup(key)
 	}
 	return t.Outline(key)
 }
 
-// refuses reports whether the present record does not meet the condition of the command.
-func (o *setOptions) refuses(rec op.Record, found bool) (bool, error) {
+// refuses reports whether the record at key does not meet the condition of the command.
+func (o *setOptions) refuses(t *Tx, key []byte) (bool, error) {
+	rec, found := t.Outline(key)
 	wantsEqual := strings.HasSuffix(o.cond, "eq")
 	switch {
 	case !o.compares():
@@ -389,11 +390,21 @@ func (o *setOptions) refuses(rec op.Record, found bool) (bool, error) {
 	case rec.Tree:
 		return true, wire.ErrorOf(op.ErrWrongType)
 	case o.cond == "ifeq" || o.cond == "ifne":
-		return bytes.Equal(rec.Value, o.value) != wantsEqual, nil
+		return t.hasValue(key, o.value) != wantsEqual, nil
 	case len(o.value) != digestLength:
 		return true, wire.Error("ERR must be exactly 16 hexadecimal characters")
 	}
+	rec, _ = t.Lookup(key)
 	return bytes.EqualFold(digestOf(rec.Value), o.value) != wantsEqual, nil
+}
+
+// hasValue loads the string at key only if it has the length of value.
+func (t *Tx) hasValue(key, value []byte) bool {
+	if t.Length(key) != len(value) {
+		return false
+	}
+	rec, _ := t.Lookup(key)
+	return bytes.Equal(rec.Value, value)
 }
 
 const digestLength = 16
@@ -428,7 +439,7 @@ func runDelIfEqual(t *Tx, q Request, r *wire.Reply) error {
 }
 
 func (t *Tx) deleteIf(key []byte, o setOptions, r *wire.Reply) error {
-	refused, err := o.refuses(o.lookup(t, key))
+	refused, err := o.refuses(t, key)
 	r.Flag(!refused && t.delete(key))
 	return err
 }
