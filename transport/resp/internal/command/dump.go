@@ -38,39 +38,59 @@ func runDump(t *Tx, q Request, r *wire.Reply) error {
 		r.BulkOf(payload.Len(), payload.Read)
 		return nil
 	}
-	rec, found := t.Lookup(q.Args[0])
+	payload, err := t.payloadOf(q)
+	if _, isReply := errors.AsType[wire.Error](err); err != nil && !isReply {
+		return wire.Error("ERR " + err.Error())
+	}
+	if err != nil {
+		return err
+	}
+	t.Hold(len(payload))
+	r.LastingRecord(payload, payload != nil)
+	t.Hold(-len(payload))
+	return nil
+}
+
+// payloadOf returns nil if there is no key, or if the run has ended. The caller must count the memory of the payload.
+func (t *Tx) payloadOf(q Request) ([]byte, error) {
+	key := q.Args[0]
+	rec, found := t.Lookup(key)
+	if !found {
+		return nil, nil
+	}
+	held := 0
+	hold := func(bytes int) bool {
+		held += bytes
+		return t.Hold(bytes)
+	}
+	defer func() { t.Hold(-held) }()
 	wallNow := func() int64 { return q.Now + q.WallOffset }
 	source := transfer.Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
-		res := t.run(op.Elements{Key: q.Args[0], Name: []byte(name), Args: args})
+		res := t.run(op.Elements{Key: key, Name: []byte(name), Args: args})
 		a, err := res.ElementsHere()
 		t.Allow(4 * len(a.Value)) // for the pages, the elements and the payload
-		t.Hold(2 * len(a.Value))
+		t.TrimPages(key)
+		hold(len(a.Value))
 		if cmp.Or(err, t.Err()) != nil {
 			return a, wire.ErrorOf(cmp.Or(err, t.Err()))
 		}
 		return a, nil
 	}}
-	if !found {
-		r.Null()
-		return nil
-	}
 	var whole rdb.Part
-	err := transfer.ReadRecord(rec, q.WallOffset, source, whole.Join)
-	if err == nil && (whole.Type == "" || !t.HoldLong(whole.Size())) { // all its fields have expired, or t has failed
-		r.Null()
-		return nil
+	if err := transfer.ReadRecord(rec, q.WallOffset, source, whole.Join); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = rdb.CheckType(whole.Type)
+	if whole.Type == "" { // all its fields have expired
+		return nil, nil
 	}
-	if err == nil {
-		r.Bulk(rdb.Redis.Payload(&whole))
-		return nil
+	if err := rdb.CheckType(whole.Type); err != nil {
+		return nil, err
 	}
-	if _, isReply := errors.AsType[wire.Error](err); isReply {
-		return err
+	hasMemory := hold(whole.Size())
+	if !hasMemory {
+		return nil, nil
 	}
-	return wire.Error("ERR " + err.Error())
+	return rdb.Redis.Payload(&whole), nil
 }
 
 // restoring has the options of RESTORE.
