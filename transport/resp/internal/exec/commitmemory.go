@@ -10,11 +10,13 @@ const (
 	smallCommit = 1 << 20
 	// operationCost is the memory of a compare or an operation, in bytes, without its key and value.
 	operationCost = 160
+	// maxInFlight is how many bytes the log entries of a commit take at most, on their way to the disk and the followers.
+	maxInFlight = 32 << 20
 )
 
 // prepay notes that a string of so many bytes is stored. As far as the request is that large, the string is taken for one of its arguments.
 func (t *Tx) prepay(length int) {
-	if t.isLong(length) { // its charge stands for its draft
+	if t.storesCopy || t.isLong(length) { // the charge of a long one stands for its draft
 		return
 	}
 	paired := min(length, t.unpaired)
@@ -32,7 +34,7 @@ func (t *Tx) reserveCommit(txn *op.Txn, j *Job) *op.Error {
 		copies += t.prepaid
 	} else {
 		size := txn.Size()
-		copies += 2 * size
+		copies += 2*size + min(size/2, maxInFlight)
 		t.pieces += size
 	}
 	t.held += copies

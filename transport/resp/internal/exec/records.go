@@ -37,7 +37,10 @@ func (t *Tx) runOnRecord(o op.Op) op.Result {
 		}
 	}
 	writes := t.writes
+	_, storesArgument := o.(op.Set)
+	t.storesCopy = !storesArgument
 	res := op.RunOnParts((*records)(t), o)
+	t.storesCopy = false
 	if t.writes == writes {
 		return res
 	}
