@@ -70,8 +70,12 @@ func (tr trial) isPastALimit(o outcome, got []redis.Reply) bool {
 		return o.shape.size > 16*mib || o.replyBytes+overhead > 16*mib || o.sentBytes+overhead > 96*mib ||
 			tr.form.name == "http-many" && o.sentBytes+overhead > 32*mib
 	}
-	if tr.form.name == "script" || tr.sample.has("@scripting") { // "Scripts": arguments count twice during a call
-		if 2*o.sentBytes+o.replyBytes+overhead > tr.rig.scriptMemory() {
+	if tr.form.name == "script" || tr.sample.has("@scripting") { // "Scripts": arguments and the result count twice
+		result := o.replyBytes
+		if tr.sample.uses("dump") { // only Redis compresses its payloads
+			result = o.shape.keys * o.shape.elements * o.shape.size * tr.repeats(o.shape)
+		}
+		if 2*(o.sentBytes+result)+overhead > tr.rig.scriptMemory() {
 			return true
 		}
 	}
@@ -85,7 +89,7 @@ func (tr trial) isPastALimit(o outcome, got []redis.Reply) bool {
 // scriptMemory is what one script may use. See reference/limits.md, "Scripts", and reference/sizing.md for --client-memory.
 func (s setup) scriptMemory() int { return max(s.memory/8, 64*mib) * 3 / 8 * 3 / 4 }
 
-var limitPattern = regexp.MustCompile(`limit|exceeds? the \d+|more than \d+|at most \d+|over \d+`)
+var limitPattern = regexp.MustCompile(`limit|exceeds? (the )?\d+|more than \d+|at most \d+|over \d+`)
 
 func namesALimit(reply redis.Reply) bool {
 	return isError(reply) && limitPattern.MatchString(reply.Text)

@@ -10,7 +10,17 @@ type knownFault struct {
 }
 
 // knownFaults must shrink. A difference that is meant to stay belongs in the manual, and in differences_test.go.
-var knownFaults = []knownFault{}
+var knownFaults = []knownFault{
+	{"eviction", dumpsInAScript, unknownIntent},
+	{"growth", dumpsInAScript, "a script runs again each time that it has waited for memory"},
+	{"replies", dumpsInAScript, unknownIntent + ", also the key that it reads"},
+	{"eviction", `^huge-many/SETRANGE_.*/multi$`, "a commit is in memory three times beside its request"},
+}
+
+const (
+	dumpsInAScript = `^huge-one/DUMP_.*/script$`
+	unknownIntent  = "a script may go on to write, so a full node evicts what it lacks"
+)
 
 // knownCause returns "" unless the trial is known to lack a property.
 func (tr trial) knownCause(property string) string {

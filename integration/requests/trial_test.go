@@ -74,10 +74,12 @@ func (tr trial) run(t *testing.T) (isUsable bool) {
 	if excess != nil {
 		t.Errorf("memory: %v (%s)", excess, tr.circumstances())
 	}
-	if err != nil {
+	_, isWrongReply := errors.AsType[wrongReply](err)
+	if cause := tr.knownCause("replies"); isWrongReply && cause != "" {
+		t.Logf("a known fault, %s: %v", cause, err)
+	} else if err != nil {
 		t.Errorf("%v (%s)", err, tr.circumstances())
 	}
-	_, isWrongReply := errors.AsType[wrongReply](err)
 	return excess == nil && (err == nil || isWrongReply)
 }
 

@@ -23,7 +23,7 @@ const module = "github.com/ringraft/ringraft/"
 const importsFile = "integration/rules/testdata/imports.txt"
 
 // forTests are packages that only tests, and the integration folder, may import.
-var forTests = []string{"internal/testkit/cachevalue", "internal/testkit/cluster", "internal/testkit/redis", "internal/testkit/fakes3", "internal/testkit/memstore", "internal/testkit/onenode", "internal/testkit/oracle", "internal/testkit/proxy", "internal/testkit/issuer", "internal/testkit/bubble", "internal/testkit/scenario", "internal/testkit/search", "internal/testkit/short", "internal/testkit/samples", "internal/testkit/testhash", "cmd/ringraft/internal/clitest", "internal/released"}
+var forTests = []string{"internal/testkit/allocs", "internal/testkit/cachevalue", "internal/testkit/cluster", "internal/testkit/redis", "internal/testkit/fakes3", "internal/testkit/memstore", "internal/testkit/onenode", "internal/testkit/oracle", "internal/testkit/proxy", "internal/testkit/issuer", "internal/testkit/bubble", "internal/testkit/scenario", "internal/testkit/search", "internal/testkit/short", "internal/testkit/samples", "internal/testkit/testhash", "cmd/ringraft/internal/clitest", "internal/released"}
 
 // harness are the packages that the tests of whole clusters share. The rules treat their files as tests.
 var harness = []string{"internal/testkit/suite", "internal/testkit/simcluster", "internal/testkit/livecluster", "internal/testkit/workload", "internal/testkit/redisload", "internal/testkit/redisconn"}

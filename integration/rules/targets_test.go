@@ -16,8 +16,8 @@ import (
 // optionFlags only vary a test that runs without them, or make it rewrite its expected results.
 var optionFlags = []string{
 	"update", "record", "release",
-	"attack", "before", "compression-values", "failovers", "grow-from", "items", "programs", "recovery", "rounds", "seed", "shared-mib", "siege-memory",
-	"waiting", "witness-rounds",
+	"attack", "before", "compression-values", "every", "failovers", "features", "figures", "grow-from", "items", "program", "programs", "recovery", "rounds",
+	"seed", "shared-mib", "siege-memory", "waiting", "witness-rounds",
 }
 
 // TestEachTestHasATarget looks for tests that wait for a flag which nothing passes.
