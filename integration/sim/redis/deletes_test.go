@@ -23,8 +23,11 @@ func TestSimADelOverSeveralGroupsIsAtomic(t *testing.T) {
 		lock := op.LockPrefixes{Slots: []uint16{m.SlotOf([]byte("d"))}, ID: 1, Prefixes: [][]byte{[]byte("d")}}
 		for _, command := range []string{"DEL", "UNLINK"} {
 			c.wantReply(c.master, "MSET a 1 b 1 c 1 d 1", "+OK\r\n")
+			time.Sleep(time.Second) // the last lock's writers have their turn
 			lock.Release = false
-			c.At(c.master, lock, op.Local)
+			if res := c.At(c.master, lock, op.Local); res.Err != nil {
+				t.Fatalf("the lock before %s: %v", command, res.Err)
+			}
 			reply := c.beginCommand(c.fronts.dial(c.master), command+" a missing "+spreadKeys)
 			time.Sleep(time.Second)
 			c.wantReply(c.master, "EXISTS "+spreadKeys, ":4\r\n")
