@@ -27,7 +27,8 @@ func (b *Budget) littered() bool {
 	return b.Garbage > 0 && b.used.Load()-b.Lent()+b.returned.Load() > b.Limit()+b.Garbage
 }
 
-// awaitCollection waits for the garbage collector if that is needed before a reservation of n bytes is used, but not for so long that the client would seem to stall.
+// awaitCollection waits for the garbage collector if that is needed before a reservation of n bytes is used, but not for so long that
+// the client would seem to stall.
 func (b *Budget) awaitCollection(n int, interrupted <-chan struct{}) {
 	collected := b.collect(n)
 	if collected == nil {

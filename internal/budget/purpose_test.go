@@ -46,6 +46,21 @@ func TestAPurposeDecidesWhatARequestEvicts(t *testing.T) {
 	}
 }
 
+func TestADetachedRequestDoesNotWaitForItsOwnScript(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := withRoom(48*mib, Room{Evictable: 200 * mib, Working: 80 * mib})
+		scripts := b.Open(nil)
+		scripts.Add(16 * mib)
+		client := b.Open(func(string) {})
+		client.SetPurpose(Computing)
+		client.Detach(nil, nil, func() { ask(client, 120*mib).want(t, "the script", granted) })
+		if evicted := b.room().Spare; evicted < 8*mib || evicted > 16*mib {
+			t.Errorf("%d MiB were evicted, want 8 and the margin", evicted/mib)
+		}
+	})
+}
+
 func TestNothingIsEvictedForTheWorkingMemoryOfOthers(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -127,7 +127,7 @@ func (r *review) roomAfterEviction(w *waiter) Room {
 	h := r.holders[w.seat]
 	wanted := h.bytes - h.unsent + w.lacks()
 	_, room := r.roomFor(w, wanted)
-	mostSpare := wanted - (r.budget.Limit() - r.idle) - room.Working
+	mostSpare := wanted - r.limitIfAlone(w) - room.Working
 	if mostSpare > 0 {
 		mostSpare += margin(r.budget.Limit())
 	}
@@ -136,6 +136,21 @@ func (r *review) roomAfterEviction(w *waiter) Room {
 	}
 	room.Evictable = min(room.Evictable, max(mostSpare-room.Spare, 0))
 	return room
+}
+
+// limitIfAlone returns how much of the budget a waiter could have if no other request ran. A detached one waits in the middle of its run,
+// so it cannot count on the node's own accounts: one of them has the memory of its script.
+func (r *review) limitIfAlone(w *waiter) int64 {
+	limit := r.budget.Limit() - r.idle
+	if w.seat.account.detached.Load() == nil {
+		return limit
+	}
+	for _, h := range r.holders {
+		if h.account.end == nil && h.seat != w.seat {
+			limit -= h.bytes - afterDraining(h)
+		}
+	}
+	return limit
 }
 
 // largestValue returns the bytes of the largest request that stays, and has no working memory.
@@ -163,7 +178,7 @@ func (r *review) grant(waiters []*waiter) {
 		hasTurn := len(r.blocked) == 0 || w.continues && h.request == l.largest && h.request > 0
 		wanted := h.bytes - h.unsent + n
 		room, best := r.roomFor(w, max(wanted, l.largest))
-		most := l.limit - r.idle + best.Spare + best.Evictable + best.Pending + best.Working
+		most := r.limitIfAlone(w) + best.Spare + best.Evictable + best.Pending + best.Working
 		isSmall := l.admitsAsSmall(h, n)
 		switch {
 		case isSmall, l.admits(h, n, room) && (hasTurn || r.mayOvertake(w, l)):
