@@ -29,6 +29,7 @@ var notRun = []string{
 	"keytool",     // needs Java; the Java programs of TestRecovery build the same trust store
 	"java ",       // needs the reader's program
 	"go -C",       // runs tests for minutes
+	"go test",     // likewise
 	"editor",      // needs a person
 	"scp",         // needs another machine
 	"docker",      // needs a daemon and a registry
