@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/internal/testkit/allocs"
 	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
 	"github.com/ringraft/ringraft/op"
@@ -68,7 +69,7 @@ func TestApplyLoadsNoValueThatItDoesNotRead(t *testing.T) {
 				if res := results[0]; res.Err != nil || res.Unmet || len(res.Results) != pageCount || results[len(results)-1].Err != nil {
 					t.Fatalf("%s: %v, unmet %t, %d results", name, res.Err, res.Unmet, len(res.Results))
 				}
-				if perKey := allocated / pageCount; perKey > pageSize/4 {
+				if perKey := allocated / pageCount; perKey > pageSize/4 && !reuse.Poisoning { // that build copies on purpose
 					t.Errorf("%s in %s, compressed %t: %d bytes are allocated for each value of %d", name, writes[0].Code(), compressed, perKey, pageSize)
 				}
 			}
@@ -164,7 +165,8 @@ func TestAReadLoadsNothingBeforeItHasTheMemory(t *testing.T) {
 		reader := new(stingyReader)
 		var res op.Result
 		allocated := allocs.By(func() { res, _ = f.ReadAt(0, o, Reading{Clock: 1, Reader: reader}) })
-		if kindOf(res) != op.KindOutOfMemory || len(reader.asked) != 1 || allocated > len(long)/10 {
+		hasLoaded := allocated > len(long)/10 && !reuse.Poisoning
+		if kindOf(res) != op.KindOutOfMemory || len(reader.asked) != 1 || hasLoaded {
 			t.Fatalf("%s: %v after %d allocated bytes; it has asked for %v", o.Code(), res.Err, allocated, reader.asked)
 		}
 		reader.most = reader.asked[0]
