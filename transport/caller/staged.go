@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/origin"
+	"github.com/ringraft/ringraft/internal/sys/heaplimit"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -34,6 +35,7 @@ func (c *Caller) doStaged(ctx context.Context, o op.Write, opts Options) op.Resu
 	}
 	own := origin.With(ctx, nil) // pieces overtake nothing
 	keys := keysOfPieces(pieces) // so their values are garbage once they are stored
+	size := bytesOfPieces(pieces)
 	if err := c.storePieces(own, pieces); err != nil {
 		c.removePieces(own, keys)
 		if err.Is(op.ErrUnknownOutcome) { // pieces alone have no effect
@@ -41,6 +43,7 @@ func (c *Caller) doStaged(ctx context.Context, o op.Write, opts Options) op.Resu
 		}
 		return op.Fail(err)
 	}
+	heaplimit.MakeRoom(size) // a replica here joins them again
 	outer := c.do(ctx, last, opts)
 	if origin.Refused(outer.Err) {
 		c.removePieces(own, keys)
@@ -69,6 +72,13 @@ func (c *Caller) storePieces(ctx context.Context, pieces []op.Attach) *op.Error 
 	}
 	senders.Wait()
 	return failed.Load()
+}
+
+func bytesOfPieces(pieces []op.Attach) (bytes int) {
+	for i := range pieces {
+		bytes += len(pieces[i].Value)
+	}
+	return bytes
 }
 
 func keysOfPieces(pieces []op.Attach) [][]byte {
