@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -38,6 +39,40 @@ func TestLongBlocksAreWrittenAndReadInParts(t *testing.T) {
 		for _, damaged := range [][]byte{flipped, flipped[:at]} {
 			if _, _, err := f.Load(bytes.NewReader(damaged)); err == nil {
 				t.Errorf("damage at byte %d of %d is not noticed", at, len(damaged))
+			}
+		}
+	}
+}
+
+func TestASnapshotGivesUpBeyondItsBound(t *testing.T) {
+	t.Parallel()
+	const keys, size = 300, 3000
+	for _, tag := range []string{"", "{one slot}"} {
+		for atWrite := range 3 {
+			f := newFSM()
+			var deletes []op.Op
+			for i := range keys {
+				key := fmt.Sprint(tag, i)
+				do(t, f, 0, set(key, strings.Repeat("v", size)))
+				deletes = append(deletes, op.Delete{Key: []byte(key)})
+			}
+			f.onCorrupt = func(err error) { t.Errorf("the state counts as corrupt: %v", err) }
+			snap := takeSnapshot(t, f).(*snapshot)
+			snap.GiveUpBeyond(keys * size / 10)
+			writes := 0
+			s := sink{onWrite: func() {
+				if writes == atWrite {
+					do(t, f, 0, op.Txn{Then: deletes[1:]})
+				}
+				writes++
+			}}
+			if err := snap.Persist(&s); !errors.Is(err, errGaveUp) || !snap.GaveUp() || snap.Preserved() != 0 {
+				t.Errorf("tag %q, write %d: got %v with %d preserved bytes", tag, atWrite, err, snap.Preserved())
+			}
+			snap.Release()
+			var next sink
+			if err := takeSnapshot(t, f).Persist(&next); err != nil || restored(t, next.Bytes()).Mark().Digest != f.Mark().Digest {
+				t.Errorf("tag %q, write %d: the next snapshot is wrong: %v", tag, atWrite, err)
 			}
 		}
 	}

@@ -13,16 +13,26 @@ import (
 
 // A snapshot keeps the old version of each record that changes before it is written. Under heavy writes, that is a second copy of the state.
 // This file bounds that memory for the whole node. The more of it snapshots use, the faster they are written. At the limit, entries
-// wait for them.
+// wait for them. If one entry changes far more than that, a replica's own snapshot gives up and begins again.
 
 const (
 	// preservedPatience is how long a batch of entries waits. So a hanging snapshot does not stop the node.
 	preservedPatience = time.Second
 	preservedPause    = 2 * time.Millisecond
+	// leastOverrun is by how many bytes a snapshot may exceed the limit in any case: one long value.
+	leastOverrun = 16 << 20
+	// mostRestarts is how often in a row a snapshot gives up. The next one stays, or the log would grow without end.
+	mostRestarts = 3
 )
 
 // preserver is a snapshot that tells how many bytes it keeps beside the present state.
 type preserver interface{ Preserved() int64 }
+
+// boundedPreserver is a snapshot that can fail instead of keeping more.
+type boundedPreserver interface {
+	GiveUpBeyond(bytes int64)
+	GaveUp() bool
+}
 
 // preserved counts these bytes for the snapshots that are being written.
 type preserved struct {
@@ -42,6 +52,14 @@ func (p *preserved) persist(s raft.FSMSnapshot, sink raft.SnapshotSink, wait fun
 			wait(int(float64(min(n, step)) / p.speedup()))
 		}
 	}})
+}
+
+// bound returns beyond how many bytes a snapshot gives up that has done so that often before. 0 is no bound.
+func (p *preserved) bound(restarts int) int64 {
+	if p.limit == 0 || restarts >= mostRestarts {
+		return 0
+	}
+	return p.limit + max(p.limit/2, leastOverrun)
 }
 
 // speedup is 1 up to an eighth of the limit, and doubles with each further sixteenth. A sudden change to full speed would delay requests.

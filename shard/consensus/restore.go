@@ -104,6 +104,9 @@ func (f *replicaFSM) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, errNotApplied
 	}
 	s, err := f.BatchingFSM.Snapshot()
+	if bounded, ok := s.(boundedPreserver); ok {
+		bounded.GiveUpBeyond(f.replica.compactor.bound.Load())
+	}
 	return ownSnapshot{s, f.replica.compactor, f.replica.Applied()}, err
 }
 
