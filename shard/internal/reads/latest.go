@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/internal/routing"
 )
@@ -121,7 +122,7 @@ func (r *Replica) readFor(request []byte, now int64) op.Result {
 	if err != nil {
 		return op.Fail(err)
 	}
-	return r.readLatest(req, now)
+	return r.readLatest(req, now, nil)
 }
 
 // decodeRead decodes a request from another node, which must be a read of this group.
@@ -146,8 +147,8 @@ func (r *Replica) decodeRead(request []byte) (op.Request, *op.Error) {
 
 // readLatest answers a read from a state that is the latest at the leader's time now. If a
 // transaction may change the result, the leader must answer: it waits for the transaction.
-func (r *Replica) readLatest(req op.Request, now int64) op.Result {
-	res, released := r.group.FSM.ReadWhole(req.Op.(op.Read), now, r.hintUnless(req.NoTouch))
+func (r *Replica) readLatest(req op.Request, now int64, reply op.Replier) op.Result {
+	res, _, released := r.group.FSM.ReadFinished(nil, req.Op.(op.Read), raftfsm.AllPrepared, r.reading(now, req.NoTouch, reply))
 	if released != nil {
 		return op.Fail(r.group.WrongNodeError(r.group.Raft.Leader(), "the leader must wait for a transaction that may change what is read"))
 	}
