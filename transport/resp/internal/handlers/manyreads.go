@@ -227,8 +227,9 @@ func (m *manyRead) readValues(ctx context.Context, keys [][]byte, memory *budget
 	opts := m.client.session.Options
 	var copied atomic.Int64
 	opts.Hold = func(n int) bool {
-		wanted := memoryOfValues(int(copied.Add(int64(n))))
-		return wanted <= budget.Allowance || account.TryReserve(wanted)
+		bytes := int(copied.Add(int64(n)))
+		wanted := memoryOfValues(bytes)
+		return wanted <= budget.Allowance || bytes <= op.MaxPayload && account.TryReserve(wanted) // see partsAtOnce
 	}
 	round, err := m.readParts(ctx, keys, opts, memory)
 	if err != errLacksMemory {
@@ -259,18 +260,27 @@ func (m *manyRead) readMeasured(ctx context.Context, keys [][]byte, memory *budg
 	return m.readParts(ctx, keys, m.client.session.Options, memory)
 }
 
-// memoryOfValues returns what values of so many bytes need until they are sent. Short ones are copied from their results into the reply.
-func memoryOfValues(bytes int) int { return bytes + min(bytes, op.MaxPayload) }
+// memoryOfValues returns what values of so many bytes need until they are sent. A part that is being read has up to two further
+// copies: as it is decoded, and as the replica returns it.
+func memoryOfValues(bytes int) int { return bytes + 2*min(bytes, op.MaxPayload) }
+
+// partsAtOnce returns how many groups are read at the same time. memoryOfValues has room for the copies of op.MaxPayload bytes.
+func (m *manyRead) partsAtOnce() int {
+	if m.largestPart == 0 {
+		return partsTogether
+	}
+	bytes := bytesTogether
+	if m.valueBytes > op.MaxPayload {
+		bytes = op.MaxPayload
+	}
+	return bytes / min(m.largestPart, op.MaxPayload)
+}
 
 func (m *manyRead) readParts(ctx context.Context, keys [][]byte, opts caller.Options, memory *budget.Part) (*readRound, error) {
 	c := m.client
-	together := partsTogether
-	if m.largestPart > 0 {
-		together = bytesTogether / min(m.largestPart, op.MaxPayload)
-	}
 	round := &readRound{items: make([]*op.Item, len(keys))}
 	get := func(part []op.Pair) op.Op { return op.MGet{Keys: caller.Keys(part)} }
-	return round, c.doMany(ctx, keys, opts, get, together, func(part []int, res *op.Result) error {
+	return round, c.doMany(ctx, keys, opts, get, m.partsAtOnce(), func(part []int, res *op.Result) error {
 		round.bytes += res.Payload()
 		if round.bytes > c.server.cfg.MaxAnswer {
 			return wire.LongAnswer(c.server.cfg.MaxAnswer)
