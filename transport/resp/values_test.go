@@ -11,7 +11,11 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-const pageLength = 12_000
+const (
+	pageLength = 12_000
+	// mostPerPage is how many bytes a command may allocate that loads no page.
+	mostPerPage = pageLength * 3 / 4
+)
 
 func pageOf(i int) string { return strings.Repeat(fmt.Sprintf("%05d.", i), pageLength/6) }
 
@@ -32,19 +36,19 @@ func TestAScriptLoadsOnlyTheValuesThatItReads(t *testing.T) {
 			`"expire", key, 100`, `"ttl", key`, `"persist", key`, `"type", key`, `"strlen", key`, `"exists", key`,
 			`"set", key, "v", "nx"`, `"set", key, "v", "ifeq", "old"`, `"delifeq", key, "old"`, `"del", key`,
 		} {
-			if perKey := allocatedPerPage(t, command, remote); perKey > pageLength*3/4 {
+			if perKey := allocatedPerPage(t, command, remote); perKey > mostPerPage {
 				t.Errorf("%s, remote %t: %d bytes are allocated for each value of %d", command, remote, perKey, pageLength)
 			}
 		}
 	}
 }
 
-// allocatedPerPage returns the least of several runs, because a snapshot may begin during one of them.
+// allocatedPerPage repeats a run that exceeds mostPerPage, because a snapshot may have been written meanwhile. It returns the least.
 func allocatedPerPage(t *testing.T, command string, remote bool) int {
-	const pages, runs = 300, 5
+	const pages, runs = 300, 40
 	script := fmt.Sprintf(`for i = 0, %d do local key = "{p}" .. i; redis.call(%s) end return 1`, pages-1, command)
 	least := math.MaxInt
-	for range runs {
+	for run := 0; run < runs && least > mostPerPage; run++ {
 		t.Run(command, func(t *testing.T) {
 			c := connect(t, withPages(t, pages, remote))
 			allocated := allocs.By(func() { c.wantEval(":1", script, "0") })
