@@ -37,6 +37,13 @@ func (d *Directory) MarkCurrent() {
 	}
 }
 
+// IsStale reports whether the cluster may have newer users. Only the node has a use for it.
+func (d *Directory) IsStale() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.stale != nil
+}
+
 // awaitCurrent returns false if ctx ends first.
 func (d *Directory) awaitCurrent(ctx context.Context) bool {
 	d.mu.Lock()

@@ -86,9 +86,9 @@ func (n *Node) Start(do shard.Do) {
 	}
 }
 
-// serves reports whether the node leads all groups. A node that is ready may still take them over.
+// serves reports whether the node leads all groups, and has confirmed its users. A node that is ready may still be at that.
 func (n *Node) serves() bool {
-	if n.Ready() != nil {
+	if n.Ready() != nil || n.Users().IsStale() {
 		return false
 	}
 	led := map[uint64]bool{}

@@ -74,7 +74,9 @@ func (m *Replica) ConfirmUsers(ctx context.Context, users *access.Directory) {
 		if _, err := m.awaitLatestEpoch(ctx); err != nil {
 			return
 		}
-		users.MarkCurrent()
+		if leader.Err() == nil { // otherwise the next round confirms them, with the new leader
+			users.MarkCurrent()
+		}
 		select {
 		case <-ctx.Done():
 			return
