@@ -83,8 +83,27 @@ func (tr trial) isPastALimit(o outcome, got []redis.Reply) bool {
 	if tr.sample.readsAllData() {
 		copies = len(tr.sample.keys()) * o.shape.keys * o.shape.elements * (o.shape.size + elementOverhead) * tr.repeats(o.shape)
 	}
+	if strings.Contains(got[i].Text, "of this node's memory") && tr.memoryOf(o) > tr.rig.requestMemory()+o.before.capacity()-o.before.bytes() {
+		return true
+	}
 	return o.replyBytes+overhead > 64*mib || o.sentBytes+overhead+copies > 96*mib
 }
+
+// memoryOf returns the most that a request may need beside what it stores. See reference/sizing.md, "Large transactions".
+func (tr trial) memoryOf(o outcome) int {
+	keys := len(tr.sample.keys()) * o.shape.keys
+	changed := 0
+	if tr.sample.mayWrite() {
+		changed = max(o.sentBytes, o.changedBytes)
+	}
+	if tr.loadsWholeValues(o.shape) || tr.sample.uses("rename renamenx move copy") {
+		changed += o.shape.bytes()
+	}
+	return keys*kib + o.sentBytes + o.replyBytes + o.elements*elementOverhead + 2*changed
+}
+
+// requestMemory is what a request can have on a full node. See the same section.
+func (s setup) requestMemory() int { return map[int]int{256: 78, 512: 126, 1024: 182}[s.memory/mib] * mib }
 
 // scriptMemory is what one script may use. See reference/limits.md, "Scripts", and reference/sizing.md for --client-memory.
 func (s setup) scriptMemory() int { return max(s.memory/8, 64*mib) * 3 / 8 * 3 / 4 }

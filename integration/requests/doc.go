@@ -19,8 +19,8 @@
 //  4. A small write beside it gets no error, and waits for one such request at most (bystander_test.go).
 //  5. With ten times the data, its cost grows no faster than in Redis (growth_test.go).
 //
-// differences_test.go has the exceptions that the manual documents, and known_test.go the faults that are not fixed yet. share_test.go
-// says which trials a seed runs.
+// differences_test.go has the exceptions that the manual documents. share_test.go says which trials a seed runs. largest_test.go has
+// requests at the limit of a full node's memory.
 //
 // See docs/internals/testing.md#every-request for the flags.
 package requests

@@ -64,10 +64,6 @@ func (tr trial) run(t *testing.T) (isUsable bool) {
 		}
 	}
 	for _, property := range slices.Sorted(maps.Keys(recurring)) {
-		if cause := tr.knownCause(property); cause != "" {
-			t.Logf("a known fault, %s: %v", cause, recurring[property])
-			continue
-		}
 		t.Errorf("%s: %v (%s)", property, recurring[property], tr.circumstances())
 	}
 	excess := tr.rig.checkMemory()
@@ -75,9 +71,7 @@ func (tr trial) run(t *testing.T) (isUsable bool) {
 		t.Errorf("memory: %v (%s)", excess, tr.circumstances())
 	}
 	_, isWrongReply := errors.AsType[wrongReply](err)
-	if cause := tr.knownCause("replies"); isWrongReply && cause != "" {
-		t.Logf("a known fault, %s: %v", cause, err)
-	} else if err != nil {
+	if err != nil {
 		t.Errorf("%v (%s)", err, tr.circumstances())
 	}
 	return excess == nil && (err == nil || isWrongReply)

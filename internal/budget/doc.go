@@ -19,7 +19,8 @@
 //   - Small requests pass the queue too, within a share of their own. Others pass a waiter that earlier requests hold up (overtaking.go).
 //   - Eviction begins only after the request's rights and quotas were checked (claims.go).
 //   - Eviction frees no more than the largest request and an eighth of the limit.
-//   - Nothing is evicted for a read. Another request evicts only if it stores, or if it would not fit even by itself (purpose.go).
+//   - Nothing is evicted for a request before it is known to change records. Then it evicts what it stores, or what it would lack even by
+//     itself (purpose.go).
 //   - A connection is closed only if it holds more than [Allowance]. Either its client has stalled while others need that memory, or it
 //     has the most unreserved memory when the node runs out.
 //   - [Discardable] memory goes first.

@@ -16,11 +16,11 @@ func TestAPurposeDecidesWhatARequestEvicts(t *testing.T) {
 		state        string
 		evicts       int64 // without the margin
 	}{
-		"a read uses the working memory":           {Reading, 0, 60 * mib, granted, 0},
-		"a read never evicts":                      {Reading, 0, 80 * mib, tooLarge, 0},
-		"a script uses the working memory":         {Computing, 0, 60 * mib, granted, 0},
-		"a script evicts what it lacks by itself":  {Computing, 0, 80 * mib, granted, 12 * mib},
-		"a script evicts nothing for other people": {Computing, 40 * mib, 40 * mib, waits, 0},
+		"a run uses the working memory":            {Computing, 0, 60 * mib, granted, 0},
+		"a run never evicts":                       {Computing, 0, 80 * mib, tooLarge, 0},
+		"a commit uses the working memory":         {Changing, 0, 60 * mib, granted, 0},
+		"a commit evicts what it lacks by itself":  {Changing, 0, 80 * mib, granted, 12 * mib},
+		"a commit evicts nothing for other people": {Changing, 40 * mib, 40 * mib, waits, 0},
 		"an upload evicts nothing for them either": {Holding, 40 * mib, 40 * mib, waits, 0},
 		"a value that can wait in a file does not": {Arriving, 0, 60 * mib, tooLarge, 0},
 		"an upload evicts what it lacks by itself": {Holding, 0, 60 * mib, granted, 12 * mib},
@@ -53,7 +53,7 @@ func TestADetachedRequestDoesNotWaitForItsOwnScript(t *testing.T) {
 		scripts := b.Open(nil)
 		scripts.Add(16 * mib)
 		client := b.Open(func(string) {})
-		client.SetPurpose(Computing)
+		client.SetPurpose(Changing)
 		client.Detach(nil, nil, func() { ask(client, 120*mib).want(t, "the script", granted) })
 		if evicted := b.room().Spare; evicted < 8*mib || evicted > 16*mib {
 			t.Errorf("%d MiB were evicted, want 8 and the margin", evicted/mib)

@@ -393,7 +393,7 @@ func TestAReadReservesBothBuffersOfACopyIfTheNodeCanHaveThem(t *testing.T) {
 		purpose  Purpose
 		working  int64
 		reserved int64
-	}{{Reading, 30 * mib, 70 * mib}, {Computing, 30 * mib, 70 * mib}, {Reading, 10 * mib, 40 * mib}, {Holding, 30 * mib, 40 * mib}} {
+	}{{Reading, 30 * mib, 70 * mib}, {Changing, 30 * mib, 70 * mib}, {Reading, 10 * mib, 40 * mib}, {Holding, 30 * mib, 40 * mib}} {
 		bubble.Test(t, func(t *testing.T) {
 			b := withRoom(48*mib, Room{Evictable: 200 * mib, Working: c.working})
 			reply := Part{Account: b.Open(nil)}

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"io"
@@ -41,6 +42,8 @@ type Reader struct {
 	Trusted bool
 	// MoreCopies is how often such a value will be in memory, beyond twice.
 	MoreCopies int
+	// Batches says that a request can have many values. A short one then evicts nothing, because the rest may cause a refusal.
+	Batches bool
 	// Claim describes the message, see budget.Account.AwaitFor. It gets the file of the value that is being loaded, or nil. It may be nil.
 	Claim func(loading *Upload) claim.Claim
 
@@ -144,6 +147,14 @@ func (r *Reader) Take(n int) ([]byte, error) {
 	return b[:n:n], nil
 }
 
+// TakeCopy is Take for at most BlockSize bytes, which get memory of their own. The message keeps no further block.
+func (r *Reader) TakeCopy(n int) ([]byte, error) {
+	r.keep = false
+	b, err := r.Take(n)
+	r.Hold(len(b))
+	return bytes.Clone(b), err
+}
+
 // TakeLong is Take for over BlockSize bytes. It may return them in a file instead, which the caller must load or release.
 func (r *Reader) TakeLong(n int) ([]byte, *Upload, error) {
 	reserves := r.Trusted && n > LongStep
@@ -205,7 +216,11 @@ func (r *Reader) enlarge(filled, n int) (size int, err error) {
 	if r.Trusted {
 		wanted = r.memoryFor(n) - filled
 	}
-	if err := r.awaitFor(budget.Holding, wanted, nil); err != nil {
+	purpose := budget.Holding
+	if r.Batches && n <= lastStep {
+		purpose = budget.Computing
+	}
+	if err := r.awaitFor(purpose, wanted, nil); err != nil {
 		return 0, err
 	}
 	r.Hold(size - filled)

@@ -91,7 +91,7 @@ func (a *action) purpose() budget.Purpose {
 	if a.takes == "Keys" && !a.writes {
 		return budget.Reading
 	}
-	return budget.Computing
+	return budget.Changing
 }
 
 func (c *call) claimOfFile(body *stream.Upload) (described claim.Claim) {

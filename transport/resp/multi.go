@@ -84,7 +84,7 @@ func (c *conn) queue(q command.Request) {
 
 // reserveForQueue reserves the memory of the next queued commands.
 func (c *conn) reserveForQueue() error {
-	if err := c.input.Await(budget.Computing, 2*budget.Allowance); err != nil {
+	if err := c.input.Await(c.purposeOfQueue(), 2*budget.Allowance); err != nil {
 		c.session.DropQueue()
 		return wire.NoMemory(err)
 	}

@@ -19,6 +19,7 @@ import (
 // readCommand returns the next command once it has its memory. The errors are those of wire.Reader.Next.
 func (c *conn) readCommand() ([][]byte, error) {
 	queued := len(c.input.Uploads)
+	c.input.Queued = c.session.QueuedBytes()
 	args, err := c.input.Next()
 	if err != nil {
 		return nil, err
@@ -52,20 +53,29 @@ func (c *conn) loadUploads(cmd *command.Spec, queued int) error {
 // purposeOf returns what a complete command needs the memory of its arguments for. cmd may be nil. The executor runs long commands and
 // transactions, and reserves for their commits itself.
 func (c *conn) purposeOf(cmd *command.Spec) budget.Purpose {
+	long := c.input.HasLongValues()
 	switch {
-	case cmd == nil, c.session.InMulti():
+	case cmd == nil, cmd.Has(command.ReadOnly):
 		return budget.Computing
-	case cmd.Has(command.ReadOnly):
-		return budget.Reading
-	case cmd.Has(command.DenyOOM) && (!wire.IsLong(c.input.Size) || c.input.HasLongValues()):
+	case cmd.Has(command.DenyOOM) && !c.session.InMulti() && (long || !wire.IsLong(c.input.Size)):
 		return budget.Storing
+	case long, cmd.Has(command.Deletes):
+		return budget.Changing
+	}
+	return budget.Computing
+}
+
+// purposeOfQueue returns what the queued commands need their memory for.
+func (c *conn) purposeOfQueue() budget.Purpose {
+	if c.session.QueuesMostlyDeletes() || c.session.QueuesLongValues() || c.input.HasLongUploads() {
+		return budget.Changing
 	}
 	return budget.Computing
 }
 
 // loadQueue ends the transaction if it fails, as EXEC does.
 func (c *conn) loadQueue() error {
-	added, err := c.input.LoadUploads(budget.Computing, 0)
+	added, err := c.input.LoadUploads(c.purposeOfQueue(), 0)
 	if err != nil {
 		c.session.Discard()
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // This file sends a transaction to its groups.
@@ -25,12 +26,13 @@ func (b *batch) commit(t *Tx, r *reservation, jobs []*Job) op.Result {
 		return op.Result{}
 	}
 	txn := t.changes()
+	stored := t.longClaim()
 	if err := t.reserveCommit(&txn, jobs[0]); err != nil {
 		return op.Fail(err)
 	}
 	t.leavePiecesToRecords()
-	if err := t.admit(); err != nil {
-		return op.Fail(err)
+	if err := t.memory.Account.Admit(stored); err != nil {
+		return op.Fail(wire.ShortageError(err))
 	}
 	long := drafts{Executor: b.Executor, job: jobs[0]}
 	res := op.Fail(long.send(t, &txn))

@@ -1,6 +1,10 @@
 package exec
 
-import "github.com/ringraft/ringraft/op"
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/op"
+)
 
 // A large commit is in memory twice beside its transaction: as pieces among the records, and as a whole while it is encoded or applied. Its
 // size is known only after the run. So a run that fails or exceeds a limit has reserved nothing for it, and evicts nothing.
@@ -10,8 +14,6 @@ const (
 	smallCommit = 1 << 20
 	// operationCost is the memory of a compare or an operation, in bytes, without its key and value.
 	operationCost = 160
-	// maxInFlight is how many bytes the log entries of a commit take at most, on their way to the disk and the followers.
-	maxInFlight = 32 << 20
 )
 
 // prepay notes that a string of so many bytes is stored. As far as the request is that large, the string is taken for one of its arguments.
@@ -29,22 +31,53 @@ func (t *Tx) reserveCommit(txn *op.Txn, j *Job) *op.Error {
 	if t.shared || t.held <= smallCommit {
 		return nil
 	}
+	source := t.sourceBytes()
 	copies := operationCost * txn.NumSlots()
+	ofRun := t.chargedBytes() + copies
 	if t.allowance > 0 { // long values have reserved their copies
 		copies += t.prepaid
 	} else {
 		size := txn.Size()
-		copies += 2*size + min(size/2, maxInFlight)
+		copies += 2 * size
 		t.pieces += size
+		t.forgetRun(txn)
 	}
 	t.held += copies
 	var shortage error
-	j.Needed = j.Memory.Try(func() { shortage = t.memory.Await(t.chargedBytes()) })
+	needed := j.Memory.Try(func() { shortage = t.memory.Await(max(t.chargedBytes(), ofRun)) })
 	if shortage != nil {
-		j.Memory.SetSource(t.sourceBytes())
+		j.Need = t.needOfCommit(needed, txn)
+		j.Memory.SetSource(source)
 		return ErrMemory
 	}
 	return nil
+}
+
+// forgetRun drops the entries, so that the copies of the commit can have their memory. Lists and drafts still need them.
+func (t *Tx) forgetRun(txn *op.Txn) {
+	if t.source.lock != nil || slices.ContainsFunc(txn.Then, needsDraft) {
+		return
+	}
+	t.leastOverdraft = t.commitOverdraft()
+	t.remains = t.footprint()
+	for _, e := range t.entries {
+		t.held -= entryCost + e.readBytes() - footprintCost
+	}
+	t.entryTable = &entryTable{byKey: map[string]*entry{}}
+	t.undo = nil
+	t.written = nil
+	t.used = nil
+	t.trimming.loaded = nil
+	t.source.ahead = readAhead{}
+}
+
+// readBytes returns the memory of what the transaction has read of a key.
+func (e *entry) readBytes() int {
+	bytes := int(e.copiedBytes) + len(e.originals)*chunkCost
+	for _, page := range e.storedPages {
+		bytes += len(page)
+	}
+	return bytes
 }
 
 // leavePiecesToRecords returns the memory that the commit's pieces take among the records. Otherwise the node would evict for them twice.

@@ -28,10 +28,14 @@ type drafts struct {
 	sent []op.DraftString // each with the id and the version that its last part has returned
 }
 
-// needsDraft reports whether it is better to send the whole string than its differences.
-func needsDraft(o op.Edit) bool {
+// needsDraft reports whether an operation is an edit for which it is better to send the whole string than its differences.
+func needsDraft(o op.Op) bool {
+	edit, isEdit := o.(op.Edit)
+	if !isEdit {
+		return false
+	}
 	size := op.WriteSize(o)
-	return wire.IsLong(size) && (o.Base == 0 || int64(size) > o.Length/4) || len(o.Extents) > maxExtents
+	return wire.IsLong(size) && (edit.Base == 0 || int64(size) > edit.Length/4) || len(edit.Extents) > maxExtents
 }
 
 // send replaces the long edits of a transaction by commits of drafts.
@@ -40,10 +44,10 @@ func (d *drafts) send(t *Tx, txn *op.Txn) *op.Error {
 		return nil
 	}
 	for i, o := range txn.Then {
-		edit, isEdit := o.(op.Edit)
-		if !isEdit || !needsDraft(edit) {
+		if !needsDraft(o) {
 			continue
 		}
+		edit := o.(op.Edit)
 		d.sent = append(d.sent, op.DraftString{OnSlot: t.SlotHash().SlotOf(edit.Key), Length: edit.Length})
 		draft := &d.sent[len(d.sent)-1]
 		if err := d.fill(draft, t.byKey[string(edit.Key)], nonZeroBytes(edit)); err != nil {

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -25,25 +26,25 @@ type timing struct {
 }
 
 // learnTiming is called after a lost attempt.
-func (b *batch) learnTiming(t *Tx, took time.Duration) {
-	b.timing.learn(t, took, b.cfg.Clock())
+func (b *batch) learnTiming(t *Tx, used *footprint, took time.Duration) {
+	b.timing.learn(t, used, took, b.cfg.Clock())
 	if b.timing.lead > 0 && !b.shared() {
 		b.jobs[0].ctx = b.jobs[0].whole // there must be time for the wait
 	}
 }
 
 // learn chooses the lead after a lost attempt. now is this node's clock.
-func (m *timing) learn(t *Tx, took time.Duration, now int64) {
+func (m *timing) learn(t *Tx, used *footprint, took time.Duration, now int64) {
 	if t.source.due == 0 {
-		m.skew = t.largestSkew()
+		m.skew = used.skew
 	}
 	now += m.skew
-	if !compat.At(t.limits.Features).FewerRounds || t.firstDeadline() > now {
+	if !compat.At(t.limits.Features).FewerRounds || !used.hasDeadlineBetween(math.MinInt64, now) {
 		return
 	}
 	m.losses++
 	lead := min(max(took*3/2+leastLead, 2*m.lead), op.MaxLead*time.Millisecond)
-	if m.losses > 1 || t.hasDeadlineBetween(now, now+lead.Milliseconds()) {
+	if m.losses > 1 || used.hasDeadlineBetween(now, now+lead.Milliseconds()) {
 		m.lead = lead
 	}
 }
@@ -70,14 +71,6 @@ func (t *Tx) largestSkew() (skew int64) {
 		groups = append(groups, group)
 	}
 	return skew
-}
-
-// hasDeadlineBetween reports whether a record of the read set expires between two group times.
-func (t *Tx) hasDeadlineBetween(from, to int64) bool {
-	return slices.ContainsFunc(t.entries, func(e *entry) bool {
-		deadline := shifted(e.stored.Deadline, e.shift)
-		return from < deadline && deadline <= to
-	})
 }
 
 // at returns the record as it will be at a due time, unless that has passed.

@@ -19,6 +19,7 @@ const maxAllowance = 4 * op.MaxStagedBytes
 func (t *Tx) Allow(n int) {
 	if t.limits.TakesLongValues() {
 		t.allowance = min(t.allowance+n, maxAllowance)
+		t.writesMuch = t.writesMuch || t.writing
 	}
 }
 
@@ -30,21 +31,18 @@ func (t *Tx) HoldLong(n int) bool {
 	return t.Hold(n)
 }
 
-// admit refuses a long commit that exceeds a quota, before any replica has evicted for its parts.
-func (t *Tx) admit() *op.Error {
+// longClaim describes a commit whose quotas must be checked before any replica evicts for its parts. For other commits it is empty.
+func (t *Tx) longClaim() (c claim.Claim) {
 	if t.shared || !t.writesLong() || t.commitOverdraft() == op.FullOverdraft {
-		return nil
+		return c
 	}
-	c := claim.Claim{Overdraft: t.commitOverdraft() == op.SmallOverdraft}
+	c.Overdraft = t.commitOverdraft() == op.SmallOverdraft
 	for _, e := range t.entries {
 		if e.written {
 			c.Add(e.key, e.growth())
 		}
 	}
-	if err := t.memory.Account.Admit(c); err != nil {
-		return wire.ShortageError(err)
-	}
-	return nil
+	return c
 }
 
 func (t *Tx) writesLong() bool {

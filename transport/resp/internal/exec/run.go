@@ -6,8 +6,10 @@ import (
 	"math"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
 // This file runs the units of a batch in one transaction.
@@ -71,7 +73,9 @@ func (b *batch) runUnderLock() *Tx {
 	t.source.job = nil
 	t.fail(l.take())
 	if t.err == nil {
+		outer := j.Memory.SetPurpose(budget.Changing)
 		j.Memory.Detach(l.run.Done(), j.scope.owner, func() { b.execute(&run{tx: t, maxUnits: 1, begun: time.Now()}) })
+		j.Memory.SetPurpose(outer)
 		t.forgetKeys()
 	}
 	t.err = cmp.Or(l.endRun(), t.err) // the end of the run's context causes other errors
@@ -151,10 +155,11 @@ func (r *run) executeJob(short context.Context, j *Job, shared bool) {
 // runUnit ends the run if the unit has lacked memory, whatever the unit has made of that.
 func (j *Job) runUnit(t *Tx) (more bool) {
 	t.reserves = !t.shared
-	j.Needed = j.Memory.Try(func() { more = j.Run(t, j.done) })
+	needed := j.Memory.Try(func() { more = j.Run(t, j.done) })
 	t.reserves = false
-	if j.Needed > 0 {
+	if needed > 0 {
 		t.fail(ErrMemory)
+		j.Need = t.needOfRun(needed)
 		j.Memory.SetSource(t.sourceBytes())
 	}
 	return more
@@ -177,6 +182,7 @@ func (b *batch) newTx() *Tx {
 	t.memory.Account = first.Memory
 	if !t.shared {
 		t.unpaired = first.RequestBytes
+		t.writing = !first.ReadOnly && wire.IsLong(first.RequestBytes)
 	}
 	return t
 }

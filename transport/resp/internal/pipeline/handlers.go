@@ -64,19 +64,19 @@ func (p *Pipeline) runHandler(u *unit, r *wire.Reply) (err error) {
 		if p.session.Account.Held() > 2*budget.Allowance {
 			p.replies.writer.Signal() // it may need the memory of earlier replies
 		}
-		outer := p.session.Account.SetPurpose(budget.Computing)
+		outer := p.session.Account.SetPurpose(budget.Changing)
 		defer p.session.Account.SetPurpose(outer)
 		run()
 		return err
 	}
 	r.MaySpool = true
-	shortage := p.withMemory(nil, func() int64 {
+	shortage := p.withMemory(func() exec.Need {
 		needed := p.session.Account.Try(run)
 		if err == nil {
-			return 0
+			return exec.Need{}
 		}
 		r.Release()
-		return needed
+		return exec.Need{Bytes: needed}
 	})
 	if shortage != nil {
 		return wire.NoMemory(shortage)

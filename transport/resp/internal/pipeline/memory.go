@@ -15,47 +15,53 @@ import (
 // A unit learns how much memory it needs only when it runs. If that is not free, the unit drops what it has computed, waits its turn, and
 // runs again. So it holds no keys while it waits, and the wait is no part of its time limit. See package budget.
 
-// withMemory repeats an attempt until it has had enough memory. An attempt that lacks some has no effect, and returns how many bytes the
-// account would have held. job is nil for a read outside the executor.
-func (p *Pipeline) withMemory(job *exec.Job, attempt func() (needed int64)) error {
+// leastExtra is how many bytes a unit reserves beyond its need, since its next run may differ a little.
+const leastExtra = 2 * budget.Allowance
+
+// withMemory repeats an attempt until it has had enough memory. An attempt that lacks some has no effect, and returns its need.
+func (p *Pipeline) withMemory(attempt func() exec.Need) error {
 	account := p.session.Account
-	purpose := budget.Computing
-	if job == nil || job.ReadOnly {
-		purpose = budget.Reading
-	}
-	outer := account.SetPurpose(purpose)
+	outer := account.SetPurpose(budget.Computing)
 	defer account.SetPurpose(outer)
-	needed := attempt()
-	if needed == 0 {
+	need := attempt()
+	if need.Bytes == 0 {
 		return nil
 	}
 	deadline := time.Now().Add(budget.MaxWait)
-	extra := int64(2 * budget.Allowance)
-	for needed > 0 && time.Now().Before(deadline) {
-		if err := p.awaitGrowth(purpose, needed, extra); err != nil {
+	extra := int64(leastExtra)
+	for need.Bytes > 0 && time.Now().Before(deadline) {
+		if err := p.awaitGrowth(need, extra); err != nil {
 			return err
 		}
-		before := needed
-		needed = attempt()
-		if needed > before { // it has come further
+		before := need.Bytes
+		need = attempt()
+		if need.Bytes > before { // it has come further
 			deadline = time.Now().Add(budget.MaxWait)
 		}
-		extra = needed / 2 // it grows step by step, and must not run again for each
+		extra = need.Bytes / 2 // it grows step by step, and must not run again for each
 	}
-	if needed > 0 {
-		return &budget.Shortage{Wanted: needed}
+	if need.Bytes > 0 {
+		return &budget.Shortage{Wanted: need.Bytes}
 	}
 	return nil
 }
 
 // awaitGrowth waits until the account may hold the needed bytes, and up to so many extra ones. Those are a guess, so only a small part of
 // them may cost keys.
-func (p *Pipeline) awaitGrowth(purpose budget.Purpose, needed, extra int64) error {
-	err := p.awaitUpTo(budget.Reading, needed, extra)
-	if purpose == budget.Reading || !budget.IsFinal(err) {
+func (p *Pipeline) awaitGrowth(need exec.Need, extra int64) error {
+	if need.Complete {
+		extra = leastExtra
+	}
+	err := p.awaitUpTo(budget.Computing, need.Bytes, extra)
+	shortage, refused := errors.AsType[*budget.Shortage](err)
+	if !refused || !shortage.Final || need.Evictable == 0 {
 		return err
 	}
-	return p.awaitUpTo(purpose, needed, extra/4)
+	if shortage.Wanted-shortage.Limit > need.Evictable+extra {
+		shortage.Limit += need.Evictable
+		return shortage
+	}
+	return p.awaitUpTo(budget.Changing, need.Bytes, max(extra/4, leastExtra))
 }
 
 // awaitUpTo takes fewer extra bytes if the node can never have them all.

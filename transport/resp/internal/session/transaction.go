@@ -41,6 +41,14 @@ func (s *Session) InMulti() bool { return s.transaction.open }
 // QueuedBytes returns the memory of the queued commands.
 func (s *Session) QueuedBytes() int { return s.transaction.Bytes }
 
+// QueuesMostlyDeletes reports whether DEL and UNLINK take most of the queue's memory.
+func (s *Session) QueuesMostlyDeletes() bool {
+	return s.transaction.deletes.bytes > s.transaction.Bytes/2
+}
+
+// QueuesLongValues reports whether the queue has one in memory.
+func (s *Session) QueuesLongValues() bool { return s.transaction.longBytes > 0 }
+
 // Watches reports whether EXEC depends on watched keys.
 func (s *Session) Watches() bool { return s.transaction.Watches() }
 

@@ -32,6 +32,9 @@ const (
 	maxInline = 64 << 10
 	// maxHead is the maximum length of a line with a count or a length, in bytes.
 	maxHead = 32
+	// compactBytes is the size of a request beyond which its arguments are copied out of the stream's blocks. An argument keeps its whole
+	// block, so the request could otherwise take twice the memory that it is charged for.
+	compactBytes = 512 << 10
 )
 
 // IsLong reports whether a value of n bytes fits into no message between nodes. The node's free memory limits such values.
@@ -50,6 +53,8 @@ func breach(format string, args ...any) error {
 type Reader struct {
 	stream.Reader
 	Size int // size of the present command's arguments, with their cost
+	// Queued is the size of the earlier commands of the same request, in bytes. The caller sets it.
+	Queued int
 	// Uploads are arguments that Next has left in files. The caller must load or release them.
 	Uploads []Upload
 
@@ -73,14 +78,19 @@ func (r *Reader) Wait() error {
 // Next returns the arguments of the next command, at least one. Their memory is not reused. The
 // error is a failure, or one of the stream. After a budget.Shortage, the command is skipped, and the next one can be read.
 func (r *Reader) Next() ([][]byte, error) {
-	args, size := ParseCommand(r.Unread())
-	if size > 0 {
-		r.Accept(args, size)
-		return args, nil
+	compacts := r.Queued > compactBytes
+	if !compacts {
+		args, size := ParseCommand(r.Unread())
+		if size > 0 {
+			r.Accept(args, size)
+			return args, nil
+		}
 	}
 	for {
 		r.Begin()
-		r.Keep()
+		if !compacts {
+			r.Keep()
+		}
 		r.Size = 0
 		r.long = 0
 		r.shortage = nil
@@ -88,9 +98,11 @@ func (r *Reader) Next() ([][]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+		var args [][]byte
 		if first[0] == '*' {
 			args, err = r.array()
 		} else {
+			r.Keep()
 			args, err = r.inline()
 		}
 		if err != nil || len(args) > 0 {
@@ -204,9 +216,17 @@ func (r *Reader) count(n int) error {
 	case r.long > MaxLongValues:
 		return breach("invalid bulk length: the limit is %d bytes for the long values of a command", MaxLongValues)
 	case r.shortage == nil && n <= stream.BlockSize && r.Size/budget.Allowance > before/budget.Allowance:
-		return r.noteShortage(r.Await(budget.Computing, 2*budget.Allowance)) // Take reserves only for longer arguments
+		return r.noteShortage(r.Await(r.purposeOfArguments(), 2*budget.Allowance)) // Take reserves only for longer arguments
 	}
 	return nil
+}
+
+// purposeOfArguments is for a command that has not arrived in full. A delete must work on a full node.
+func (r *Reader) purposeOfArguments() budget.Purpose {
+	if len(r.arrived) > 0 && isDelete(r.arrived[0]) {
+		return budget.Changing
+	}
+	return budget.Computing
 }
 
 // noteShortage lets the rest of the command be skipped. It returns other errors.

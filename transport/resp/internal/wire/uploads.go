@@ -25,6 +25,9 @@ func (u Upload) Missing() int { return u.file.Size - 2 - headBytes }
 
 // take returns an argument of n bytes, or the head of a new Upload, and the two bytes behind the argument.
 func (r *Reader) take(n, index int) ([]byte, error) {
+	if n+2 <= stream.BlockSize && r.Queued+r.Size > compactBytes {
+		return r.TakeCopy(n + 2)
+	}
 	if n <= stream.LongStep {
 		return r.Take(n + 2)
 	}
@@ -53,6 +56,11 @@ func (r *Reader) LoadUploads(p budget.Purpose, first int) (added int, err error)
 		added += u.Missing()
 	}
 	return added, nil
+}
+
+// HasLongUploads reports whether a long value waits in a file.
+func (r *Reader) HasLongUploads() bool {
+	return slices.ContainsFunc(r.Uploads, func(u Upload) bool { return IsLong(u.file.Size - 2) })
 }
 
 // ReleaseUploads drops the uploads from the given one on.

@@ -1,0 +1,38 @@
+package exec
+
+import "github.com/ringraft/ringraft/op"
+
+// A run may still fail, exceed a limit or store nothing. So a full node evicts only for a commit, and about as much as that stores. The
+// exceptions are the changes that must work although they exceed its memory for requests: long values, copies of collections, and deletes.
+
+// Need is the memory that a job has lacked.
+type Need struct {
+	Bytes     int64 // that its account would have held
+	Evictable int64 // the part of Bytes for which keys may be evicted
+	Complete  bool  // its run has ended, so the next one needs no more
+}
+
+// Writing reports whether the running command is one that writes, or belongs to a long request that may write.
+func (t *Tx) Writing() bool { return t.writing }
+
+// SetWriting sets what Writing returns.
+func (t *Tx) SetWriting(writing bool) { t.writing = writing }
+
+func (t *Tx) needOfRun(bytes int64) Need {
+	need := Need{Bytes: bytes}
+	onlyDeletes := t.deletes && t.leastOverdraft == op.FullOverdraft
+	if t.writesMuch || onlyDeletes {
+		need.Evictable = bytes
+	}
+	return need
+}
+
+func (t *Tx) needOfCommit(bytes int64, txn *op.Txn) Need {
+	need := t.needOfRun(bytes)
+	need.Complete = true
+	if t.changed > 0 {
+		stored := int64(txn.Size())
+		need.Evictable = max(need.Evictable, stored+stored/4)
+	}
+	return need
+}
