@@ -162,6 +162,9 @@ func (r *reader) results() (results []Result) {
 	n := r.list("results", maxTxnList)
 	results = slices.Grow(results, min(n, MaxTxnCommands)) // a damaged count must not cost much memory
 	for ; n > 0 && r.err == nil; n-- {
+		if len(results) == MaxTxnCommands {
+			results = slices.Grow(results, min(n, len(r.b)))
+		}
 		results = append(results, r.result(false))
 	}
 	return results

@@ -134,8 +134,9 @@ func (o Decide) rehearse(s State) *Error {
 	}
 	rehearsal := newTrialOverlay(s)
 	rehearsal.grown = decisionRoom
-	rehearsed, err := rehearse(rehearsal, o.Ops)
-	if err == nil && o.Payload+int64((&Result{Results: rehearsed}).Payload()) > MaxPayload {
+	rehearsal.quiet = true
+	_, err := rehearse(rehearsal, o.Ops)
+	if err == nil && o.Payload+int64(rehearsal.payload) > MaxPayload {
 		err = errAnswerTooLarge()
 	}
 	return err

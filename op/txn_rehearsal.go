@@ -77,6 +77,7 @@ func rehearse(s *overlay, ops []Op) (results []Result, err *Error) {
 		if !s.quiet {
 			results[i] = res
 		}
+		s.payload += res.Payload()
 		if size += res.Payload(); i >= MaxTxnCommands && i < MaxTxnKeys {
 			size += partCost
 		}
