@@ -147,6 +147,27 @@ func TestABroadcastCountsOnce(t *testing.T) {
 	}
 }
 
+func TestFewElementsBeyondTheLimitOfRepliesAreRead(t *testing.T) {
+	t.Parallel()
+	const count = 80
+	node := newTestNode(t)
+	memory := budget.New(64 << 20)
+	memory.Node = &spareMemory{dir: t.TempDir(), files: make(chan *os.File, 100)}
+	_, address := startServer(t, ServerConfig{Node: node, Memory: memory, CommandTimeout: time.Minute})
+	c := dial(t, address)
+	var elements []string
+	for i := range count {
+		elements = append(elements, fmt.Sprint(i, strings.Repeat("e", 900_000)))
+		c.send("RPUSH k " + elements[i])
+		if got, want := c.read(), fmt.Sprint(":", i+1); got != want {
+			t.Fatalf("RPUSH: %s, want %s", got, want)
+		}
+	}
+	if got := c.do("LRANGE k 0 -1"); got != fmt.Sprint(elements) {
+		t.Errorf("LRANGE: %d bytes: %.200q", len(got), got)
+	}
+}
+
 func TestAStringBeyondTheMemoryIsReadThroughAFile(t *testing.T) {
 	t.Parallel()
 	const size = op.MaxValueLimit + 100

@@ -19,7 +19,7 @@ import (
 const (
 	// longList is from how many elements on a list is read in parts. If its reply is known to be long, fewElements are enough.
 	longList    = 1 << 16
-	fewElements = 256
+	fewElements = 2
 	// partBytes is the size at which the parts stop growing.
 	partBytes = 1 << 20
 )
