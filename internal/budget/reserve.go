@@ -92,6 +92,23 @@ func (a *Account) AwaitAs(p Purpose, n int, describe func() claim.Claim) error {
 	return a.await(n, reservation, p, describe)
 }
 
+// EvictableFor returns how many bytes a request may evict that stores so many.
+func EvictableFor(stored int) int64 { return int64(stored + stored/4) }
+
+// AwaitEvicting is AwaitAs for a request that has been found to change records. It is refused if it would evict over so many bytes.
+func (a *Account) AwaitEvicting(n int, evictable int64, describe func() claim.Claim) error {
+	err := a.AwaitAs(Computing, n, nil)
+	shortage, refused := errors.AsType[*Shortage](err)
+	if !refused || !shortage.Final {
+		return err
+	}
+	if shortage.Wanted-shortage.Limit > evictable {
+		shortage.Limit += evictable
+		return shortage
+	}
+	return a.AwaitAs(Changing, n, describe)
+}
+
 // AwaitWithinLimit is Await for a client that has not logged in. It gets none of the records' memory.
 func (a *Account) AwaitWithinLimit(n int) error {
 	return a.await(n, strangersReservation, Holding, nil)

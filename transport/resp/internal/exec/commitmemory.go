@@ -34,15 +34,13 @@ func (t *Tx) reserveCommit(txn *op.Txn, j *Job) *op.Error {
 	source := t.sourceBytes()
 	copies := operationCost * txn.NumSlots()
 	ofRun := t.chargedBytes() + copies
+	size := txn.Size()
 	if t.allowance > 0 { // long values have reserved their copies
-		copies += t.prepaid
-	} else {
-		size := txn.Size()
-		copies += 2 * size
-		t.pieces += size
-		t.forgetRun(txn)
+		size = min(size, max(t.changed-t.pieces, 0))
 	}
-	t.held += copies
+	t.forgetRun(txn)
+	t.held += copies + 2*size
+	t.pieces += size
 	var shortage error
 	needed := j.Memory.Try(func() { shortage = t.memory.Await(max(t.chargedBytes(), ofRun)) })
 	if shortage != nil {

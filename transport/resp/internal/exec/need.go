@@ -1,6 +1,9 @@
 package exec
 
-import "github.com/ringraft/ringraft/op"
+import (
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/op"
+)
 
 // A run may still fail, exceed a limit or store nothing. So a full node evicts only for a commit, and about as much as that stores. The
 // exceptions are the changes that must work although they exceed its memory for requests: long values, copies of collections, and deletes.
@@ -31,8 +34,7 @@ func (t *Tx) needOfCommit(bytes int64, txn *op.Txn) Need {
 	need := t.needOfRun(bytes)
 	need.Complete = true
 	if t.changed > 0 {
-		stored := int64(txn.Size())
-		need.Evictable = max(need.Evictable, stored+stored/4)
+		need.Evictable = max(need.Evictable, budget.EvictableFor(txn.Size()))
 	}
 	return need
 }

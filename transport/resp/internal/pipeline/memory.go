@@ -48,20 +48,19 @@ func (p *Pipeline) withMemory(attempt func() exec.Need) error {
 
 // awaitGrowth waits until the account may hold the needed bytes, and up to so many extra ones. Those are a guess, so only a small part of
 // them may cost keys.
-func (p *Pipeline) awaitGrowth(need exec.Need, extra int64) error {
+func (p *Pipeline) awaitGrowth(need exec.Need, extra int64) (err error) {
 	if need.Complete {
-		extra = leastExtra
-	}
-	err := p.awaitUpTo(budget.Computing, need.Bytes, extra)
-	shortage, refused := errors.AsType[*budget.Shortage](err)
-	if !refused || !shortage.Final || need.Evictable == 0 {
+		account := p.session.Account
+		p.Block(func() {
+			err = account.AwaitEvicting(int(need.Bytes+leastExtra-account.Held()), need.Evictable, claimOf(p.running))
+		})
 		return err
 	}
-	if shortage.Wanted-shortage.Limit > need.Evictable+extra {
-		shortage.Limit += need.Evictable
-		return shortage
+	err = p.awaitUpTo(budget.Computing, need.Bytes, extra)
+	if need.Evictable == 0 || !budget.IsFinal(err) {
+		return err
 	}
-	return p.awaitUpTo(budget.Changing, need.Bytes, max(extra/4, leastExtra))
+	return p.awaitUpTo(budget.Changing, need.Bytes, extra/4)
 }
 
 // awaitUpTo takes fewer extra bytes if the node can never have them all.
