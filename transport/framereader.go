@@ -1,6 +1,9 @@
 package transport
 
-import "github.com/ringraft/ringraft/internal/stream"
+import (
+	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/op"
+)
 
 // frameReader reads frames from a stream. One read gets all frames that have arrived. The body of a
 // frame is valid until the next frame, unless it is kept.
@@ -44,6 +47,10 @@ func (fr *frameReader) next() (frame, error) {
 
 // body takes the frame of that size out of the stream, its header being there.
 func (fr *frameReader) body(size int) ([]byte, error) {
+	if size-headerSize > op.MaxMessage {
+		fr.Skip(headerSize)
+		return fr.TakeTransaction(size - headerSize)
+	}
 	if size > stream.BlockSize {
 		fr.Skip(headerSize)
 		return fr.Take(size - headerSize)

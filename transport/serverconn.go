@@ -205,13 +205,13 @@ func (c *serverConn) serve(f frame) {
 		c.answer(f, 0).Reply(op.Fail(refusal))
 		return
 	}
-	if len(f.body) > budget.LongValue {
-		if err := c.account.Admit(op.ClaimOf(req.Op, c.user)); err != nil {
-			c.answer(f, 0).Reply(op.Fail(noMemory(err)))
-			return
-		}
+	working, shortage := c.reserveTransaction(req.Op, len(f.body))
+	if shortage != nil {
+		c.answer(f, 0).Reply(op.Fail(noMemory(shortage)))
+		return
 	}
 	a := c.answer(f, req.Op.Code())
+	a.size += working
 	if _, data := req.Op.(op.Routed); data {
 		a.op = req.Op
 		a.read = directRead{epoch: req.Epoch, level: req.Level, bound: req.Bound, noTouch: req.NoTouch}

@@ -65,6 +65,9 @@ func (tr trial) isPastALimit(o outcome, got []redis.Reply) bool {
 	if i < 0 || !namesALimit(got[i]) {
 		return false
 	}
+	if strings.Contains(got[i].Text, "of this node's memory") && tr.memoryOf(o) > tr.rig.requestMemory()+o.before.capacity()-o.before.bytes() {
+		return true
+	}
 	overhead := o.elements * elementOverhead
 	if tr.form.native != nil { // "Go and HTTP clients", and native/http.md, "Failures"
 		return o.shape.size > 16*mib || o.replyBytes+overhead > 16*mib || o.sentBytes+overhead > 96*mib ||
@@ -83,9 +86,6 @@ func (tr trial) isPastALimit(o outcome, got []redis.Reply) bool {
 	if tr.sample.readsAllData() {
 		copies = len(tr.sample.keys()) * o.shape.keys * o.shape.elements * (o.shape.size + elementOverhead) * tr.repeats(o.shape)
 	}
-	if strings.Contains(got[i].Text, "of this node's memory") && tr.memoryOf(o) > tr.rig.requestMemory()+o.before.capacity()-o.before.bytes() {
-		return true
-	}
 	return o.replyBytes+overhead > 64*mib || o.sentBytes+overhead+copies > 96*mib
 }
 
@@ -99,7 +99,14 @@ func (tr trial) memoryOf(o outcome) int {
 	if tr.loadsWholeValues(o.shape) || tr.sample.uses("rename renamenx move copy") {
 		changed += o.shape.bytes()
 	}
-	return keys*kib + o.sentBytes + o.replyBytes + o.elements*elementOverhead + 2*changed
+	input := o.sentBytes
+	if strings.HasPrefix(tr.form.name, "http") {
+		input = 3 * o.sentBytes // twice, and in JSON
+	}
+	if tr.sample.uses("sort sort_ro") {
+		input += o.shape.bytes()
+	}
+	return keys*kib + input + o.replyBytes + o.elements*elementOverhead + 2*changed
 }
 
 // requestMemory is what a request can have on a full node. See the same section.

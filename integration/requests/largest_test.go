@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/internal/testkit/suite"
 )
@@ -19,7 +21,9 @@ type largeWrite struct {
 
 func (w largeWrite) String() string { return fmt.Sprintf("%s-%dx%d", w.form, w.count, w.size) }
 
-func (w largeWrite) key(i int) string { return fmt.Sprint(w, ":", i) }
+func (w largeWrite) key(i int) string { return fmt.Sprint(w.prefix(), i) }
+
+func (w largeWrite) prefix() string { return fmt.Sprint(keyPrefix, "new:", w, ":") }
 
 func (w largeWrite) storedKeys() int {
 	switch {
@@ -29,6 +33,19 @@ func (w largeWrite) storedKeys() int {
 		return 1
 	}
 	return w.count
+}
+
+func (w largeWrite) send(r *rig) ([]redis.Reply, error) {
+	native := map[string]func(*rig, *node, []operation) ([]redis.Reply, error){"go": goTxn, "http": httpTxn}[w.form]
+	if native == nil {
+		return r.ours.pipeline(w.commands()...)
+	}
+	value := strings.Repeat("v", w.size)
+	var operations []operation
+	for i := range w.count {
+		operations = append(operations, operation{verb: setVerb, key: w.key(i), value: value})
+	}
+	return native(r, r.nodes[0], operations)
 }
 
 func (w largeWrite) commands() []command {
@@ -46,7 +63,7 @@ func (w largeWrite) commands() []command {
 		"multi":  append(sets, command{"EXEC"}),
 		"mset":   {mset},
 		"rpush":  {push},
-		"script": {{"EVAL", script, "0", fmt.Sprint(w, ":"), fmt.Sprint(w.count), value}},
+		"script": {{"EVAL", script, "0", w.prefix(), fmt.Sprint(w.count), value}},
 	}[w.form]
 }
 
@@ -70,6 +87,14 @@ func TestTheLargestWritesEvictWhatTheyStoreOrNothing(t *testing.T) {
 		{"rpush", 2000, 10_000, true},
 		{"rpush", 5000, 10_000, false},
 		{"script", 9000, 10_000, false},
+		{"go", 40, mib, true},
+		{"go", 60, mib, false},
+		{"go", 60_000, 100, true},
+		{"go", 150_000, 100, false},
+		{"http", 18, mib, true},
+		{"http", 40, mib, false},
+		{"http", 40_000, 100, true},
+		{"http", 150_000, 100, false},
 	} {
 		t.Run(w.String(), func(t *testing.T) { w.check(t, r) })
 	}
@@ -80,7 +105,7 @@ func (w largeWrite) check(t *testing.T, r *rig) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	replies, err := r.ours.pipeline(w.commands()...)
+	replies, err := w.send(r)
 	if err != nil {
 		t.Fatalf("%v; %v", err, r.checkMemory())
 	}
@@ -102,7 +127,7 @@ func (w largeWrite) check(t *testing.T, r *rig) {
 	case w.works && refusal >= 0:
 		t.Errorf("got %s, want no error", replies[refusal].Line())
 	case w.works:
-		allowed += w.count * w.size * 3 / 2
+		allowed += w.count * (w.size + elementOverhead) * 3 / 2
 	case refusal < 0 || !namesALimit(replies[refusal]):
 		t.Errorf("got %s, want an error that names the limit", replies[len(replies)-1].Line())
 	}

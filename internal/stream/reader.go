@@ -54,6 +54,7 @@ type Reader struct {
 	started bool // Arm was called for the message that is being read
 	full    bool // the last read has returned as much as it could
 	within  bool // something of the message was taken
+	single  bool // see TakeTransaction
 	held    int  // bytes of memory that the message has taken
 }
 
@@ -147,6 +148,18 @@ func (r *Reader) Take(n int) ([]byte, error) {
 	return b[:n:n], nil
 }
 
+// TakeTransaction is TakeLong for a request with many values. It reserves only one copy, and evicts nothing: the caller reserves for the
+// commit once it knows the request.
+func (r *Reader) TakeTransaction(n int) ([]byte, error) {
+	r.single = true
+	defer func() { r.single = false }()
+	b, upload, err := r.TakeLong(n)
+	if upload != nil {
+		return r.Load(budget.Computing, upload)
+	}
+	return b, err
+}
+
 // TakeCopy is Take for at most BlockSize bytes, which get memory of their own. The message keeps no further block.
 func (r *Reader) TakeCopy(n int) ([]byte, error) {
 	r.keep = false
@@ -217,7 +230,7 @@ func (r *Reader) enlarge(filled, n int) (size int, err error) {
 		wanted = r.memoryFor(n) - filled
 	}
 	purpose := budget.Holding
-	if r.Batches && n <= lastStep {
+	if r.single || r.Batches && n <= lastStep {
 		purpose = budget.Computing
 	}
 	if err := r.awaitFor(purpose, wanted, nil); err != nil {
@@ -255,7 +268,12 @@ func (r *Reader) reserveFor(p budget.Purpose, n int, loading *Upload) error {
 }
 
 // memoryFor returns the reservation for a value of n bytes. The log or the records get a copy.
-func (r *Reader) memoryFor(n int) int { return (2 + r.MoreCopies) * n }
+func (r *Reader) memoryFor(n int) int {
+	if r.single {
+		return n
+	}
+	return (2 + r.MoreCopies) * n
+}
 
 // skipRest discards n bytes after a shortage, and returns the reason.
 func (r *Reader) skipRest(n int, reason error) error {

@@ -48,7 +48,10 @@ func (c *call) takeBody() *problem {
 	c.body = body
 	c.client.account.SetPurpose(c.action.purpose())
 	copies := (bodyCopies - 1) * len(body)
-	if copies > budget.Allowance {
+	if c.isLongTransaction(len(body)) {
+		c.client.account.SetPurpose(budget.Computing)
+		copies = len(body)
+	} else if copies > budget.Allowance {
 		err := c.awaitCopies(copies)
 		if err != nil {
 			return c.bodyProblem(err)

@@ -23,10 +23,7 @@ func (c *call) readLongBody(length int) ([]byte, *problem) {
 		Src: yieldingReader{c.request.Body}, Arm: func(bool) error { return nil },
 		Memory: budget.Part{Account: c.client.account}, Trusted: true, MoreCopies: bodyCopies - 2, Claim: c.claimOfFile,
 	}
-	body, file, err := r.TakeLong(length)
-	if file != nil {
-		body, err = r.Load(c.purposeOfFile(file), file)
-	}
+	body, err := c.takeLong(&r, length)
 	r.Begin()
 	if err != nil {
 		return nil, c.bodyProblem(err)
@@ -37,6 +34,21 @@ func (c *call) readLongBody(length int) ([]byte, *problem) {
 	}
 	return body, nil
 }
+
+func (c *call) takeLong(r *stream.Reader, length int) ([]byte, error) {
+	if c.isLongTransaction(length) {
+		c.client.account.SetPurpose(budget.Computing)
+		return r.TakeTransaction(length)
+	}
+	body, file, err := r.TakeLong(length)
+	if file != nil {
+		return r.Load(c.purposeOfFile(file), file)
+	}
+	return body, err
+}
+
+// isLongTransaction reports whether a body of so many bytes gets the memory for its commit only once it is decoded.
+func (c *call) isLongTransaction(length int) bool { return c.action.large && length > op.MaxMessage }
 
 // yieldingReader reads at most maxRead bytes, and lets other goroutines run first.
 type yieldingReader struct{ io.Reader }

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/claim"
+	"github.com/ringraft/ringraft/internal/commitmemory"
 	"github.com/ringraft/ringraft/internal/document"
 	"github.com/ringraft/ringraft/op"
 )
@@ -30,12 +32,31 @@ func (c *call) transact(doc document.Transaction) (answer, *problem) {
 	case txn.NumSlots() == 0:
 		return answer{}, invalid("then", "is empty, and so are if and else")
 	}
+	if p := c.reserveCommit(txn); p != nil {
+		return answer{}, p
+	}
 	res := c.changeAll(txn)
 	if res.Err != nil {
 		return answer{}, failureOf("compares", "if", res.Err)
 	}
 	c.hold(3 * res.Payload()) // the values, and their JSON twice; it is done, so it is told in any case
 	return jsonAnswer(http.StatusOK, newOutcome(c.hash(), txn, res)), nil
+}
+
+func (c *call) reserveCommit(txn op.Txn) *problem {
+	long := c.isLongTransaction(len(c.body))
+	if !long && !commitmemory.HasManyKeys(txn) {
+		return nil
+	}
+	held, err := commitmemory.Reserve(c.client.account, txn, long, func() claim.Claim { return op.ClaimOf(txn, c.reads.User) })
+	if err != nil {
+		return c.bodyProblem(err)
+	}
+	if !c.hold(held) {
+		return c.errNoMemory()
+	}
+	c.client.account.Keep()
+	return nil
 }
 
 func newOutcome(hash op.Hash, txn op.Txn, res op.Result) outcomeDocument {

@@ -1,0 +1,31 @@
+package transport
+
+import (
+	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/claim"
+	"github.com/ringraft/ringraft/internal/commitmemory"
+	"github.com/ringraft/ringraft/op"
+)
+
+// reserveTransaction charges what a large transaction takes beside its frame, and returns how many bytes that is. For other requests it
+// only checks the quotas of a long one.
+func (c *serverConn) reserveTransaction(o op.Op, frame int) (held int, err error) {
+	txn, _ := o.(op.Txn)
+	if frame <= budget.LongValue && !commitmemory.HasManyKeys(txn) {
+		return 0, nil
+	}
+	described := op.ClaimOf(o, c.user)
+	c.writer.Signal() // earlier answers must not wait too
+	held, err = commitmemory.Reserve(c.account, txn, frame > op.MaxMessage, func() claim.Claim { return described })
+	if err == nil {
+		err = c.account.Admit(described)
+	}
+	if err != nil {
+		return 0, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hold(held)
+	c.account.Keep()
+	return held, nil
+}
