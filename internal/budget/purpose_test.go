@@ -61,6 +61,22 @@ func TestADetachedRequestDoesNotWaitForItsOwnScript(t *testing.T) {
 	})
 }
 
+func TestARequestIsNotClosedForTheMemoryOfItsScript(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := withRoom(48*mib, Room{Evictable: 200 * mib, Working: 80 * mib})
+		client := b.Open(func(reason string) { t.Errorf("the connection is closed: %s", reason) })
+		defer client.Close()
+		client.Add(mib)
+		client.SetPurpose(Computing)
+		ask(client, 126*mib).want(t, "the script", granted)
+		scripts := b.Open(nil)
+		defer scripts.Close()
+		scripts.Add(16 * mib)
+		time.Sleep(3 * reviewPeriod)
+	})
+}
+
 func TestNothingIsEvictedForTheWorkingMemoryOfOthers(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -352,7 +352,7 @@ func (r *review) enforceLimit() {
 		if !r.room.Assumed {
 			outside = max(outside, min(l.largest, r.borrowed()+r.room.Working)) // its own value may have taken the spare memory
 		}
-		if l.excess(0) <= margin(l.limit)+outside {
+		if l.excess(0) <= margin(l.limit)+outside || r.unreserved() <= margin(l.limit) {
 			return
 		}
 		h := r.heaviest((*holder).unreserved)
@@ -361,6 +361,15 @@ func (r *review) enforceLimit() {
 		}
 		r.close(h, "holds most:")
 	}
+}
+
+// unreserved returns the bytes for which connections can be closed at once. If they are few, the excess is the node's own, as that of its
+// scripts. Closing the largest request would not be the remedy then: it is refused at its next step.
+func (r *review) unreserved() (bytes int64) {
+	for _, h := range r.holders {
+		bytes += h.unreserved()
+	}
+	return bytes
 }
 
 // unreserved returns the bytes for which a connection can be closed at once. One message is never too much.
