@@ -104,7 +104,7 @@ func (tr trial) memoryOf(o outcome) int {
 		input = 3 * o.sentBytes // twice, and in JSON
 	}
 	if tr.sample.uses("sort sort_ro") {
-		input += o.shape.bytes()
+		input += o.shape.keys * o.shape.elements * (o.shape.size + elementOverhead)
 	}
 	return keys*kib + input + o.replyBytes + o.elements*elementOverhead + 2*changed
 }

@@ -92,6 +92,21 @@ func (t *Tx) scanParts(key []byte, scan string) iter.Seq2[[][]byte, error] {
 	}
 }
 
+// rangeParts yields the elements of a list or sorted set, or one error. read is the command for a range of positions.
+func (t *Tx) rangeParts(key []byte, read string) iter.Seq2[[][]byte, error] {
+	return func(yield func([][]byte, error) bool) {
+		count := 1
+		for first := 0; ; {
+			next := first + count
+			a, err := t.readPart(&count, key, read, digits(first), digits(next-1))
+			if !yield(a.List, err) || first+len(a.List) < next {
+				return
+			}
+			first = next
+		}
+	}
+}
+
 func digits(n int) []byte { return strconv.AppendInt(nil, int64(n), 10) }
 
 func readMembers(t *Tx, q Request, size int, r *wire.Reply) (bool, error) {

@@ -14,8 +14,12 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// maxSorted is how many values the GET options of a SORT may return.
-const maxSorted = 1 << 21
+const (
+	// maxSorted is how many values the GET options of a SORT may return.
+	maxSorted = 1 << 21
+	// sortedCost is the memory of an element while it is sorted, in bytes, without its text.
+	sortedCost = 104
+)
 
 // sorting is SORT with its options.
 type sorting struct {
@@ -130,11 +134,11 @@ func (s *sorting) page(t *Tx, key []byte) ([][]byte, error) {
 			s.alphabetic = true
 			s.by = nil
 		}
-		return s.sortedPage(t, key, "smembers")
+		return s.sortedPage(t, key, kind)
 	case kind != "list" && kind != "zset":
 		return nil, wire.ErrorOf(op.ErrWrongType)
 	case !s.unsorted:
-		return s.sortedPage(t, key, transfers[kind].read, words("0", "-1")...)
+		return s.sortedPage(t, key, kind)
 	case kind == "list":
 		return s.storedPage(t, key, "llen", "lrange")
 	}
@@ -150,9 +154,42 @@ func (s *sorting) bounds(size int) (from, to int) {
 	return from, from + int(min(s.count, int64(size-from)))
 }
 
-// sortedPage sorts all elements, which a command reads.
-func (s *sorting) sortedPage(t *Tx, key []byte, read string, args ...[]byte) ([][]byte, error) {
-	list, err := t.list(key, read, args...)
+// inputOfSort returns all elements of a collection. It reads a large one in parts, so that it takes no memory before it has got that.
+func (t *Tx) inputOfSort(key []byte, kind string) (all [][]byte, err error) {
+	switch paged := t.HasPages(key); {
+	case !paged && kind == "set":
+		return t.list(key, "smembers")
+	case !paged:
+		return t.list(key, transfers[kind].read, words("0", "-1")...)
+	}
+	parts := t.rangeParts(key, transfers[kind].read)
+	if kind == "set" {
+		parts = t.scanParts(key, "sscan")
+	}
+	input := 0
+	for part, err := range parts {
+		if err != nil {
+			return nil, err
+		}
+		size := 0
+		for _, element := range part {
+			size += len(element)
+		}
+		input += size
+		if input > op.MaxTxnBytes {
+			return nil, wire.LimitError(fmt.Sprintf("ERR the input of SORT is too long: the limit is %d bytes", op.MaxTxnBytes))
+		}
+		if !t.HoldBriefly(size + sortedCost*len(part)) {
+			return nil, wire.ErrorOf(t.Err())
+		}
+		all = append(all, part...)
+	}
+	return all, nil
+}
+
+// sortedPage sorts all elements of a collection of some type.
+func (s *sorting) sortedPage(t *Tx, key []byte, kind string) ([][]byte, error) {
+	list, err := t.inputOfSort(key, kind)
 	if err != nil {
 		return nil, err
 	}
@@ -243,7 +280,7 @@ func (t *Tx) byPattern(db DB, pattern, element []byte) ([]byte, error) {
 		return append([]byte{}, res.Value...), nil
 	}
 	rec, found := t.Lookup(key)
-	if !t.Hold(len(rec.Value)) { // each element gets a copy
+	if !t.HoldBriefly(len(rec.Value)) { // each element gets a copy
 		return nil, wire.ErrorOf(t.Err())
 	}
 	if !found || rec.Tree {

@@ -23,14 +23,6 @@ func (t *Tx) Allow(n int) {
 	}
 }
 
-// HoldList is Hold for many elements that were read. Even if they are long together, no keys are evicted for them.
-func (t *Tx) HoldList(n int) bool {
-	before := t.writesMuch
-	held := t.Hold(n)
-	t.writesMuch = before
-	return held
-}
-
 // HoldLong is Hold for a value of n bytes that the caller is about to make. It counts only a long one: Put counts the others.
 func (t *Tx) HoldLong(n int) bool {
 	if !t.isLong(n) {

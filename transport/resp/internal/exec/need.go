@@ -38,3 +38,18 @@ func (t *Tx) needOfCommit(bytes int64, txn *op.Txn) Need {
 	}
 	return need
 }
+
+// HoldBriefly is Hold for what a command reads in order to compute its result. No keys are evicted for that, even if it is long.
+func (t *Tx) HoldBriefly(n int) bool {
+	before := t.writesMuch
+	held := t.Hold(n)
+	t.writesMuch = before
+	t.brief += n
+	return held
+}
+
+// ReleaseBrief ends HoldBriefly, after a command.
+func (t *Tx) ReleaseBrief() {
+	t.held -= t.brief
+	t.brief = 0
+}
