@@ -39,7 +39,7 @@ func (a *answer) Reply(res op.Result) {
 // Reserve lets a replica ask before it loads the values of a read.
 func (a *answer) Reserve(bytes int) bool {
 	_, repeatable := a.op.(op.Read)
-	reserved := !repeatable || a.read.waited || a.conn.account.TryReserve(bytes)
+	reserved := !repeatable || a.read.waited || a.read.lacks == 0 && a.conn.account.TryReserve(answerCopies*bytes)
 	if !reserved {
 		a.read.lacks = int32(bytes)
 	}

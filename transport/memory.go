@@ -19,6 +19,8 @@ const (
 	// parkedCost is the memory of a request that waits for something to tell, in bytes, without its
 	// frame: a timer, and what wakes it.
 	parkedCost = 1 << 10
+	// answerCopies is how often the answer of a read is in memory: as the replica returns it, and in the outbox.
+	answerCopies = 2
 )
 
 // hold charges n more bytes of requests, or -n less.
@@ -137,10 +139,22 @@ func (c *serverConn) repeatReads(next postponedRead) {
 	}
 }
 
+// awaitAnswerMemory returns how many bytes it has reserved. An answer whose copies can never fit needs only the memory of its frame.
+func (c *serverConn) awaitAnswerMemory(size int) (reserved int, err error) {
+	reserved = answerCopies * size
+	err = c.account.AwaitAs(budget.Reading, reserved, nil)
+	if budget.IsFinal(err) {
+		reserved = min(size, op.MaxPayload)
+		err = c.account.AwaitAs(budget.Reading, reserved, nil)
+	}
+	return reserved, err
+}
+
 func (c *serverConn) repeatRead(a *answer, size int) {
 	c.writer.Signal()
 	defer c.account.EndRequest()
-	if err := c.account.AwaitAs(budget.Reading, size, nil); err != nil {
+	size, err := c.awaitAnswerMemory(size)
+	if err != nil {
 		a.Reply(op.Fail(noMemory(err)))
 		return
 	}

@@ -111,6 +111,13 @@ func (r *availableRead) Reply(res op.Result) {
 	}
 }
 
+// Reserve refuses a fresh read that has lost against the timer.
+func (r *availableRead) Reserve(bytes int) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.decided && reserveAt(r.reply, bytes)
+}
+
 func (r *availableRead) decide() (first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

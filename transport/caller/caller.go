@@ -77,8 +77,8 @@ type Options struct {
 	Doubted *bool
 	// Fence is the lock under which the operation is done. nil is none.
 	Fence *Fence
-	// Hold reserves memory for an answer of this node. It gets the bytes of the answer's keys and
-	// values, and must not block. If it returns false, the result is an error that matches
+	// Hold reserves memory for an answer, within a node. It gets the bytes by which the answer
+	// grows, also after a refusal, and must not block. If it returns false, the result is an error that matches
 	// op.ErrOutOfMemory. It is not called after Do has returned. If it is nil, every answer is
 	// accepted.
 	Hold func(bytes int) bool

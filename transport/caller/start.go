@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/op"
 )
@@ -15,6 +16,8 @@ import (
 // Most operations need one attempt. Start makes it at once, without a goroutine. Reply then gets
 // the node's own answer and must not keep its memory. If another node leads, a write goes there
 // in a bundle. Further attempts run on a goroutine.
+//
+// If reply is an ability.Reserver, this node's replica asks it for the memory of a read's answer, but never after the result.
 func (c *Caller) Start(o op.Op, opts Options, reply op.Replier) {
 	if err := c.forbids(o, &opts); err != nil {
 		reply.Reply(op.Fail(err))
@@ -162,6 +165,15 @@ func (c *Caller) startRead(o op.Op, opts Options, reply op.Replier) {
 	req := op.Request{Epoch: t.cluster.Epoch, Op: o}
 	*r = firstRead{c, o, opts, g.id, c.atLevel(&req, opts, g), reply}
 	c.inside.Answer(req, r)
+}
+
+// Reserve lets the replica ask the receiver for memory.
+func (r *firstRead) Reserve(bytes int) bool { return reserveAt(r.reply, bytes) }
+
+// reserveAt asks a receiver for the memory of an answer, if it counts that. reply may be nil.
+func reserveAt(reply op.Replier, bytes int) bool {
+	reader, counts := reply.(ability.Reserver)
+	return !counts || reader.Reserve(bytes)
 }
 
 // Reply gets the answer. If the read must be repeated, it begins a call.

@@ -174,7 +174,7 @@ func (n sibling) lost() bool {
 type localNode struct{ sibling }
 
 func (n *localNode) ask(ctx context.Context, _ time.Time, a *call) (op.Result, error) {
-	answer := &localAnswer{hold: a.opts.Hold, origin: a.origin, encoded: make(chan []byte, 1)}
+	answer := &localAnswer{hold: a.opts.Hold, receiver: a.reply, origin: a.origin, encoded: make(chan []byte, 1)}
 	n.host.Answer(a.takeRequest(), answer)
 	var encoded []byte
 	select {
@@ -202,31 +202,32 @@ func unanswered(a *call, node string, cause error) *op.Error {
 
 // localAnswer encodes an answer of the host at once, since it must not keep the answer's memory.
 type localAnswer struct {
-	hold    func(bytes int) bool // see Options
-	origin  origin.Origin
-	encoded chan []byte
+	hold     func(bytes int) bool // see Options
+	receiver op.Replier           // of a started call, or nil
+	origin   origin.Origin
+	encoded  chan []byte
 
-	mu   sync.Mutex
-	left bool // nobody waits any more
-	held int  // bytes that hold has granted
+	mu      sync.Mutex
+	left    bool // nobody waits any more
+	asked   int  // bytes that hold has got in all
+	refused bool // by hold
 }
 
 // Reserve lets the replica ask before it loads the values.
 func (l *localAnswer) Reserve(bytes int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !l.left && l.reserveLocked(bytes)
+	return !l.left && reserveAt(l.receiver, bytes) && l.reserveLocked(bytes)
 }
 
 func (l *localAnswer) reserveLocked(bytes int) bool {
-	if l.hold == nil || bytes <= l.held {
-		return true
+	if l.hold == nil || bytes <= l.asked {
+		return !l.refused
 	}
-	granted := l.hold(bytes - l.held)
-	if granted {
-		l.held = bytes
-	}
-	return granted
+	granted := l.hold(bytes - l.asked)
+	l.asked = bytes
+	l.refused = l.refused || !granted
+	return !l.refused
 }
 
 func (l *localAnswer) Reply(res op.Result) {
@@ -238,10 +239,14 @@ func (l *localAnswer) Reply(res op.Result) {
 	size := res.Payload()
 	reserved := res.Err != nil || l.reserveLocked(size)
 	if !reserved {
-		res, size = op.Fail(&op.Error{Kind: op.KindOutOfMemory, Message: "there is no memory for the answer"}), 0
+		res, size = op.Fail(errNoMemory()), 0
 	}
 	size += 64 * (1 + len(res.Items)) // an estimate: growing step by step would copy large answers several times
 	l.encoded <- res.AppendTo(make([]byte, 0, size))
+}
+
+func errNoMemory() *op.Error {
+	return &op.Error{Kind: op.KindOutOfMemory, Message: "there is no memory for the answer"}
 }
 
 // Check lets the coordinator of a transaction ask its origin.
@@ -292,6 +297,8 @@ func (n remoteNode) ask(ctx context.Context, until time.Time, a *call) (op.Resul
 	defer cancel()
 	res := n.host.Forward(ctx, n.id, a.takeRequest())
 	switch {
+	case res.Err == nil && a.opts.Hold != nil && !a.opts.Hold(res.Payload()): // the caller must not keep it while it waits
+		return op.Fail(errNoMemory()), nil
 	case res.Err == nil || res.Err.Node != n.id:
 		return res, nil
 	case ctx.Err() != nil && time.Now().Before(until):

@@ -82,7 +82,7 @@ func (c *call) command(doc commandDocument) (answer, *problem) {
 	} else if res, p = c.conditional(func(cond op.Cond) op.Result { return c.changeKey(cond, o, beside...) }); p != nil {
 		return answer{}, p
 	}
-	a, err := res.Elements()
+	a, err := res.ElementsHere()
 	if err != nil {
 		return answer{}, failure(err)
 	}

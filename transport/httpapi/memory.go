@@ -54,20 +54,19 @@ const answerCopies = 3
 func (c *call) read(o op.Read) op.Result {
 	account := c.client.account
 	account.SetPurpose(budget.Reading)
-	lacking := 0
+	size := 0
+	lacks := false
 	opts := c.reads
 	opts.Hold = func(n int) bool {
-		reserved := n <= budget.Allowance || account.TryReserve(answerCopies*n)
-		if !reserved {
-			lacking = n
-		}
-		return reserved
+		size += n
+		lacks = lacks || size > budget.Allowance && !account.TryReserve(answerCopies*size)
+		return !lacks
 	}
 	res := c.server.cfg.Cluster.Do(c.ctx, o, opts)
-	if lacking > 0 {
-		err := account.Await(answerCopies * lacking)
+	if lacks {
+		err := account.Await(answerCopies * size)
 		if budget.IsFinal(err) { // the answer may not be JSON
-			err = account.Await(lacking)
+			err = account.Await(min(size, op.MaxPayload))
 		}
 		if err != nil {
 			return op.Fail(op.Unavailable("%v", err))

@@ -77,8 +77,8 @@ type Heads[Record any] interface {
 
 // Reserver is what a view has whose reader counts its memory, and the op.Replier of such a reader.
 type Reserver interface {
-	// Reserve reports whether the reader has memory for an answer of so many bytes. It does not block. After false, the read loads
-	// nothing and fails, and its reader waits for the memory.
+	// Reserve reports whether the reader has memory for an answer of so many bytes in all. It does not block. A read asks again when its
+	// answer grows. After false, it loads nothing more and fails. Its last call has the size for which the reader must wait.
 	Reserve(bytes int) bool
 }
 
