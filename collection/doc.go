@@ -15,7 +15,7 @@
 //	            references.go removes entries with regard to the groups
 //	queue.go    queues: job.go jobs, queuework.go push, claim and settle, queueschedule.go schedules
 //	contents.go pages of any collection; scan.go those of HSCAN, SSCAN and ZSCAN
-//	nested.go   answers with lists in lists
+//	nested.go   answers with lists in lists; memory.go how a long answer reserves its memory
 //	bitmap.go   bits of strings; bitfield.go numbers among them; hyperloglog.go strings that count different elements
 //
 // The first byte of a pair's key in the tree says what the pair is:

@@ -55,9 +55,9 @@ func listOf(n int, elements nested) (list nested) {
 const maxNested = 17 << 20
 
 // bounded returns b, which is to be appended to out. If out is too large already, it only counts the bytes, and the command fails with
-// tooLarge.
+// tooLarge. It also does so if the reader lacks the memory.
 func (c *Call) bounded(out nested, b []byte) []byte {
-	if len(out) > max(maxNested, c.MostBytes) {
+	if len(out) > max(maxNested, c.MostBytes) || !c.mayHold(len(out)+len(b)) {
 		c.omitted += len(b)
 		return nil
 	}

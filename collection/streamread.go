@@ -1,6 +1,10 @@
 package collection
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/ringraft/ringraft/internal/sys/reuse"
+)
 
 // entriesBetween returns the entries from one id to another, both included.
 func (s stream) entriesBetween(first, last entryID, count int64, reverse bool) (pairs iter.Seq2[[]byte, []byte], n int) {
@@ -58,6 +62,10 @@ func parseEntries(reverse bool) parser[stream] {
 			out.list(n)
 			for key, fields := range pairs {
 				s.appendEntry(&out, idAt(key[1:]), s.bounded(out, fields))
+				if s.reserved.refused { // the ids are only counted too
+					s.omitted += len(out)
+					out = reuse.Empty(out)
+				}
 			}
 			s.nested(out)
 		}, nil

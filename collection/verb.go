@@ -201,6 +201,10 @@ func (v *Verb) Do(c *Call, args [][]byte) (answer Answer, changed bool) {
 	if c.DensePages && c.changed && v.Type == Hash {
 		c.hash().flagLasting()
 	}
+	if c.reserved.refused {
+		c.reportShortage()
+		return Answer{Err: ErrNoMemory}, false
+	}
 	if c.Most > 0 && len(c.List) > c.Most {
 		return Answer{Err: ErrLongAnswer}, false
 	}

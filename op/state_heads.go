@@ -48,9 +48,13 @@ func reserveAnswer(v recordReader, bytes int) *Error {
 	}
 	reader, counts := v.(ability.Reserver)
 	if counts && !reader.Reserve(bytes) {
-		return &Error{Kind: KindOutOfMemory, Message: "there is no memory for the answer"}
+		return errNoMemory()
 	}
 	return nil
+}
+
+func errNoMemory() *Error {
+	return &Error{Kind: KindOutOfMemory, Message: "there is no memory for the answer"}
 }
 
 // typeByte returns the type of a collection as a result has it. It does not refer to the head's memory.

@@ -47,7 +47,11 @@ func (o GetRange) read(v recordReader) Result {
 	if rec.IsPagedString() && to-from > MaxValueLimit {
 		return Fail(errLongPart(to - from))
 	}
-	if err := reserveAnswer(v, to-from); err != nil {
+	loaded := to - from
+	if rec.Compressed { // it is decoded whole
+		loaded = rec.Length()
+	}
+	if err := reserveAnswer(v, loaded); err != nil {
 		return Fail(err)
 	}
 	if !rec.IsPagedString() {

@@ -71,6 +71,7 @@ func (l *lookups) gather(b []byte, user *access.User) bool {
 			break
 		}
 		at += size
+		asked.Reader = l
 		l.asked = append(l.asked, asked)
 		l.frames = append(l.frames, lookupFrame{id, at})
 	}
@@ -101,6 +102,9 @@ func (l *lookups) run(out []byte) (answers []byte, size int) {
 	}
 	return answers, l.frames[n-1].end
 }
+
+// Reserve lets a replica ask before it joins the pages of a string.
+func (l *lookups) Reserve(bytes int) bool { return l.account.TryReserve(answerCopies * bytes) }
 
 func (l *lookups) append(i int, res *op.Result) (more bool) {
 	if len(res.Value) > budget.Allowance {

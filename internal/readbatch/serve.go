@@ -96,7 +96,7 @@ func (r *responder) decode(m *placement.Map, question []byte) error {
 	d := decoder{rest: question}
 	epoch := d.number()
 	for d.more() && len(r.asked) < maxKeys && m.Epoch > 0 {
-		r.asked = append(r.asked, op.Lookup{Epoch: epoch})
+		r.asked = append(r.asked, op.Lookup{Epoch: epoch, Reader: r})
 		l := &r.asked[len(r.asked)-1]
 		f := d.lookup(l)
 		if d.failed || l.Read != nil && op.Check(l.Read, m.Limits()) != nil {
@@ -144,6 +144,9 @@ func (r *responder) answerBurst(keys int) (declined bool) {
 	}
 	return true
 }
+
+// Reserve declines a long answer before it is built.
+func (r *responder) Reserve(bytes int) bool { return bytes <= commandBytes }
 
 func (r *responder) takeResult(i int, res *op.Result) (more bool) {
 	if len(r.out)-r.complete+res.Payload() > commandBytes {
