@@ -12,6 +12,7 @@
 //   - A client's write is refused if it arrives late, see peercall.Client.CallPromptly.
 //   - A write without an answer has an unknown outcome, unless it was certainly not delivered.
 //   - At most [MaxCalls] calls are served at once. Reads that wait for a change have a bound of their own.
+//   - A forwarded read reserves the memory of a long answer first (memory.go).
 //
 // See docs/decisions/0090-order-of-pipelines.md.
 package forward

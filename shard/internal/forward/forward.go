@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/sys/heaplimit"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
@@ -23,6 +24,7 @@ type Config struct {
 	Leader     func(group uint64) (node string, leadership context.Context)
 	Serve      func(op.Request, op.Replier) // on this node
 	MaxWaits   int64                        // how many forwarded reads may wait for a change
+	Answers    *budget.Budget               // for the long answers to forwarded reads, see memory.go
 }
 
 // Forwarder sends requests to other nodes, and serves those that they send.
@@ -117,7 +119,7 @@ func forwardTimeout(req op.Request) time.Duration {
 	return consensus.WriteTimeout
 }
 
-// ServeCall serves a request that another node has forwarded, and returns the encoded result.
+// ServeCall serves a request that another node has forwarded, and returns the encoded result. The result counts as memory until ctx ends.
 func (f *Forwarder) ServeCall(ctx context.Context, request []byte) ([]byte, error) {
 	req, err := op.DecodeRequest(request)
 	if err != nil {
@@ -132,18 +134,16 @@ func (f *Forwarder) ServeCall(ctx context.Context, request []byte) ([]byte, erro
 	}
 	inProgress := calls.Add(1)
 	defer calls.Add(-1)
-	answer := make(encodedReply, 1)
 	if inProgress > limit {
-		answer.Reply(op.Fail(errTooManyForwarded(limit)))
-	} else {
-		f.Serve(req, answer)
+		refusal := op.Fail(errTooManyForwarded(limit))
+		return refusal.AppendTo(nil), nil
 	}
-	select {
-	case b := <-answer:
-		return b, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if _, isRead := req.Op.(op.Read); isRead {
+		return f.serveRead(ctx, req)
 	}
+	answer := make(encodedReply, 1)
+	f.Serve(req, answer)
+	return answer.await(ctx)
 }
 
 func errTooManyForwarded(limit int64) *op.Error {
@@ -167,6 +167,15 @@ func (r encodedReply) Reply(res op.Result) {
 	size := encodedSize(&res)
 	heaplimit.MakeRoom(size)
 	r <- res.AppendTo(make([]byte, 0, size))
+}
+
+func (r encodedReply) await(ctx context.Context) ([]byte, error) {
+	select {
+	case b := <-r:
+		return b, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 // encodedSize is an estimate. A buffer that grows step by step would copy large answers several times.
