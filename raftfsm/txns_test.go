@@ -77,7 +77,7 @@ func TestPreparedKeysAreLocked(t *testing.T) {
 		}
 		var released []<-chan struct{}
 		for _, o := range hidden {
-			_, wait := f.ReadWhole(o, 0, nil)
+			_, _, wait := f.ReadFinished(nil, o, AllPrepared, Reading{})
 			if wait == nil {
 				t.Fatalf("%s does not wait", o.Code())
 			}
@@ -87,7 +87,7 @@ func TestPreparedKeysAreLocked(t *testing.T) {
 			op.Get{Key: []byte("compared")}, op.Get{Key: []byte("read")}, op.Get{Key: []byte("free")},
 			op.Scan{Prefix: []byte("f"), Cursor: op.ScanCursor(0, nil), Last: op.Slots - 1, Limit: 9},
 		} {
-			if _, wait := f.ReadWhole(o, 0, nil); wait != nil {
+			if _, _, wait := f.ReadFinished(nil, o, AllPrepared, Reading{}); wait != nil {
 				t.Errorf("%s waits for what does not change", o.Code())
 			}
 		}

@@ -18,7 +18,7 @@ func answersOf(t *testing.T, f *FSM, other []byte) map[string][]byte {
 	key := []byte("{s}a")
 	answers := map[string][]byte{}
 	answers["get"] = f.Read(op.Get{Key: key}, 0, nil).Value
-	res, _ := f.ReadWhole(op.Get{Key: key}, 0, nil)
+	res, _, _ := f.ReadFinished(nil, op.Get{Key: key}, AllPrepared, Reading{})
 	answers["whole get"] = res.Value
 	res, _ = f.ReadInto(make([]byte, 1, 64), op.Get{Key: key}, 0, nil)
 	answers["get into memory"] = res.Value
