@@ -1,4 +1,4 @@
-// Package command has the Redis commands on data. Each type has one file, with its rows at the top.
+// Package command has the Redis commands on data. Each type has a file with its rows at the top. Strings have further files, by subject.
 //
 // A row says all about its command. [Tx.Execute] runs it, whether it comes alone, in MULTI or from a script. A command sees a [Client],
 // never a connection. Commands that need one, such as SUBSCRIBE or a BLPOP that waits, have a handler in package resp or handlers.
