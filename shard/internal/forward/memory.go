@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -34,7 +35,9 @@ type readReply struct {
 	lacks   int             // bytes that Reserve has refused
 }
 
-// Reserve implements ability.Reserver.
+var _ ability.Reserver = (*readReply)(nil)
+
+// Reserve lets the replica ask before it builds the answer.
 func (r *readReply) Reserve(bytes int) bool {
 	if r.account == nil {
 		r.account = r.memory.Open(nil)
