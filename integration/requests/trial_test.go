@@ -139,6 +139,11 @@ func (tr trial) stopHotKeys() error {
 
 // prepare creates the data, and removes what earlier trials have left.
 func (tr trial) prepare(datasets []dataset) error {
+	if tr.scene.huge && tr.sample.mayWrite() && tr.rig.has(fullCache) { // it may evict all that is older than the last ballast
+		if err := tr.rig.store.provide(nil); err != nil {
+			return err
+		}
+	}
 	if _, err := tr.rig.topUp(); err != nil { // first, so that the data is younger than the keys that fill the cache
 		return err
 	}
