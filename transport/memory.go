@@ -142,10 +142,10 @@ func (c *serverConn) repeatReads(next postponedRead) {
 // awaitAnswerMemory returns how many bytes it has reserved. An answer whose copies can never fit needs only the memory of its frame.
 func (c *serverConn) awaitAnswerMemory(size int) (reserved int, err error) {
 	reserved = answerCopies * size
-	err = c.account.AwaitAs(budget.Reading, reserved, nil)
+	err = c.account.AwaitAs(budget.Computing, reserved, nil)
 	if budget.IsFinal(err) {
 		reserved = min(size, op.MaxPayload)
-		err = c.account.AwaitAs(budget.Reading, reserved, nil)
+		err = c.account.AwaitAs(budget.Computing, reserved, nil)
 	}
 	return reserved, err
 }

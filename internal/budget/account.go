@@ -182,7 +182,7 @@ func (p *Part) Await(n int) error {
 func (p *Part) AwaitCopy(n, copied int) error {
 	if p.Account.presentPurpose().usesWorkingMemory() && copied > Allowance {
 		denied := p.Account.denied.Load()
-		if err := p.Account.AwaitAs(Reading, n-int(p.charged)+copied, nil); err != nil && !IsFinal(err) {
+		if err := p.Account.AwaitAs(Computing, n-int(p.charged)+copied, nil); err != nil && !IsFinal(err) {
 			return err
 		}
 		p.Account.denied.Store(denied)

@@ -7,7 +7,7 @@ const (
 	// Holding is for a request that has not arrived in full, or of which nothing is known. Keys are evicted only if it would not fit even
 	// if it were the only one.
 	Holding Purpose = iota
-	// Computing is for a request that may still fail, or store nothing. It uses the node's working memory, and never evicts.
+	// Computing is for a read, or for a request that may still fail or store nothing. It uses the node's working memory, and never evicts.
 	Computing
 	// Changing is Holding for a request that is known to store or to delete. It uses that memory first.
 	Changing
@@ -15,8 +15,6 @@ const (
 	Storing
 	// Arriving is for a value that can wait in a file instead. It never evicts.
 	Arriving
-
-	Reading = Computing
 )
 
 // room returns the part of a node's room that the purpose may use.

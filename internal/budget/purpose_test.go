@@ -83,7 +83,7 @@ func TestNothingIsEvictedForTheWorkingMemoryOfOthers(t *testing.T) {
 		const limit = 48 * mib
 		b := withRoom(limit, Room{Evictable: 200 * mib, Working: 80 * mib})
 		reader := b.Open(nil)
-		reader.SetPurpose(Reading)
+		reader.SetPurpose(Computing)
 		ask(reader, 120*mib).want(t, "a long read", granted)
 		for _, size := range []int{2 * mib, 2 * mib, 4 * mib} {
 			writer := b.Open(nil)

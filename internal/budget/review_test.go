@@ -126,7 +126,7 @@ func TestRecordsAreEvictedOnlyIfWaitingCannotHelp(t *testing.T) {
 		b := withRoom(48*mib, Room{Evictable: 200 * mib, Working: 50 * mib})
 		reader := b.Open(nil)
 		writer := b.Open(nil)
-		reader.SetPurpose(Reading)
+		reader.SetPurpose(Computing)
 		ask(reader, 90*mib).want(t, "a read", granted)
 		write := ask(writer, 40*mib)
 		write.want(t, "a write beside it", waits)
@@ -393,7 +393,7 @@ func TestAReadReservesBothBuffersOfACopyIfTheNodeCanHaveThem(t *testing.T) {
 		purpose  Purpose
 		working  int64
 		reserved int64
-	}{{Reading, 30 * mib, 70 * mib}, {Changing, 30 * mib, 70 * mib}, {Reading, 10 * mib, 40 * mib}, {Holding, 30 * mib, 40 * mib}} {
+	}{{Computing, 30 * mib, 70 * mib}, {Changing, 30 * mib, 70 * mib}, {Computing, 10 * mib, 40 * mib}, {Holding, 30 * mib, 40 * mib}} {
 		bubble.Test(t, func(t *testing.T) {
 			b := withRoom(48*mib, Room{Evictable: 200 * mib, Working: c.working})
 			reply := Part{Account: b.Open(nil)}

@@ -101,7 +101,7 @@ func (c *call) purposeOf(body []byte) budget.Purpose {
 // purpose returns what an action with a body needs memory for, apart from its values.
 func (a *action) purpose() budget.Purpose {
 	if a.takes == "Keys" && !a.writes {
-		return budget.Reading
+		return budget.Computing
 	}
 	return budget.Changing
 }

@@ -53,7 +53,7 @@ const answerCopies = 3
 // there is too little, the call waits, and reads again.
 func (c *call) read(o op.Read) op.Result {
 	account := c.client.account
-	account.SetPurpose(budget.Reading)
+	account.SetPurpose(budget.Computing)
 	size := 0
 	lacks := false
 	opts := c.reads

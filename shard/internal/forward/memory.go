@@ -59,7 +59,7 @@ func (f *Forwarder) serveRead(ctx context.Context, req op.Request) ([]byte, erro
 	if err != nil || reply.lacks == 0 {
 		return answer, err
 	}
-	if err := reply.account.AwaitAs(budget.Reading, reply.lacks, nil); err != nil {
+	if err := reply.account.AwaitAs(budget.Computing, reply.lacks, nil); err != nil {
 		reply.Reply(op.Fail(op.Unavailable("the answers for other nodes have used up their memory")))
 	} else {
 		f.Serve(req, reply.encodedReply)

@@ -43,7 +43,7 @@ func (c *call) postpone(res *op.Result) bool {
 // awaitReplyMemory waits for the memory of a postponed read. Otherwise it refuses the read, or leaves it to the executor. That reads a
 // collection in parts, and can pass a long reply through a file.
 func (p *Pipeline) awaitReplyMemory(u *unit) {
-	err := p.awaitMemory(budget.Reading, int(u.lacks), nil)
+	err := p.awaitMemory(budget.Computing, int(u.lacks), nil)
 	switch {
 	case err == nil:
 	case budget.IsFinal(err) && compat.At(p.front.Cluster.Map().FeatureLevel).LargeTransactions:
