@@ -147,6 +147,30 @@ func TestABroadcastCountsOnce(t *testing.T) {
 	}
 }
 
+func TestTheInputOfACommandIsChargedWhileItRuns(t *testing.T) {
+	t.Parallel()
+	memory := budget.New(8 << 20)
+	_, address := startServer(t, ServerConfig{Node: newTestNode(t), Memory: memory, CommandTimeout: time.Minute})
+	c := dial(t, address)
+	element := strings.Repeat("e", 10_000)
+	push := func(from, to int) {
+		for i := from; i < to; i++ {
+			c.want(fmt.Sprint("RPUSH k ", i, element), fmt.Sprint(":", i+1))
+		}
+	}
+	push(0, 100)
+	c.want("MULTI", "+OK")
+	for range 20 {
+		c.want("SORT_RO k ALPHA LIMIT 0 0", "+QUEUED")
+	}
+	if got, want := c.do("EXEC"), fmt.Sprint(make([][]string, 20)); got != want {
+		t.Errorf("20 sorts of 1 MB: %.200s, want %s", got, want)
+	}
+	c.want("SORT_RO k ALPHA DESC LIMIT 0 1", "[9"+element+"]")
+	push(100, 1000)
+	c.wantPrefix("SORT_RO k ALPHA LIMIT 0 0", "-OOM")
+}
+
 func TestFewElementsBeyondTheLimitOfRepliesAreRead(t *testing.T) {
 	t.Parallel()
 	const count = 80
