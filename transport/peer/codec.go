@@ -5,6 +5,7 @@ package peer
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -24,7 +25,7 @@ const minLogSize = 6
 func appendRequest(b []byte, request any) []byte {
 	switch m := request.(type) {
 	case *raft.AppendEntriesRequest:
-		b = appendEntriesHead(b, m)
+		b = slices.Grow(appendEntriesHead(b, m), copiedBytes(m.Entries))
 		for _, l := range m.Entries {
 			b = append(appendLogHead(b, l), l.Data...)
 			b = fields.AppendBytes(b, l.Extensions)
@@ -145,12 +146,25 @@ func appendHeader(b []byte, h raft.RPCHeader) []byte {
 
 // gatherEntries is appendRequest that refers to the data of long entries.
 func gatherEntries(b *gather.Buffer, m *raft.AppendEntriesRequest) {
-	b.B = appendEntriesHead(b.B, m)
+	b.B = slices.Grow(appendEntriesHead(b.B, m), copiedBytes(m.Entries))
 	for _, l := range m.Entries {
 		b.B = appendLogHead(b.B, l)
 		b.Append(l.Data)
 		b.B = fields.AppendBytes(b.B, l.Extensions)
 	}
+}
+
+// copiedBytes returns about how much room entries take in a message, without long data. A buffer that grew with each entry would
+// allocate five times as much.
+func copiedBytes(entries []*raft.Log) (size int) {
+	const headBytes = 32
+	for _, l := range entries {
+		size += headBytes + len(l.Extensions)
+		if !hasLongData(l) {
+			size += len(l.Data)
+		}
+	}
+	return size
 }
 
 func hasLongData(l *raft.Log) bool { return len(l.Data) >= gather.Long }

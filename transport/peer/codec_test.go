@@ -9,6 +9,9 @@ import (
 
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
+
+	"github.com/ringraft/ringraft/internal/sys/gather"
+	"github.com/ringraft/ringraft/internal/testkit/allocs"
 )
 
 func kindOf(request any) kind {
@@ -195,4 +198,20 @@ func FuzzCall(f *testing.F) {
 			t.Fatalf("timeout %v, request %q of %q", timeout, request, b)
 		}
 	})
+}
+
+func TestManyEntriesAreAllocatedOnce(t *testing.T) {
+	const entries, size = 32, 100_000
+	m := &raft.AppendEntriesRequest{}
+	for range entries {
+		m.Entries = append(m.Entries, &raft.Log{Data: make([]byte, size)})
+	}
+	for name, encode := range map[string]func(){
+		"appended": func() { appendRequest(nil, m) },
+		"gathered": func() { gatherEntries(&gather.Buffer{}, m) },
+	} {
+		if allocated, limit := allocs.By(encode), entries*size*5/4; allocated > limit {
+			t.Errorf("%s: %d bytes of entries allocate %d, want at most %d", name, entries*size, allocated, limit)
+		}
+	}
 }

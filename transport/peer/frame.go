@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"slices"
 
 	"github.com/ringraft/ringraft/internal/sys/gather"
 )
@@ -117,13 +116,14 @@ func readFrame(r *bufio.Reader, limit int) (frame, error) {
 	return parseBody(body, sum)
 }
 
-// readBody reads n bytes. It takes memory as they arrive, so a length that is a lie
-// costs its teller as much as us.
+// readBody reads n bytes. It takes memory as they arrive, so a false length costs at most eight times the bytes that were sent.
 func readBody(r io.Reader, n int) ([]byte, error) {
 	b := make([]byte, 0, min(n, readStep))
 	for len(b) < n {
-		b = slices.Grow(b, min(n-len(b), max(len(b), readStep)))
-		m, err := io.ReadFull(r, b[len(b):min(cap(b), n)])
+		if len(b) == cap(b) {
+			b = append(make([]byte, 0, memoryFor(len(b), n)), b...)
+		}
+		m, err := io.ReadFull(r, b[len(b):cap(b)])
 		b = b[:len(b)+m]
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF

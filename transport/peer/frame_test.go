@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/ringraft/ringraft/internal/testkit/allocs"
 )
 
 func TestFrameRoundTrip(t *testing.T) {
@@ -145,4 +147,15 @@ func FuzzChunks(f *testing.F) {
 			t.Fatalf("err = %v, then %v", err, again)
 		}
 	})
+}
+
+func TestAPartIsAllocatedAboutOnce(t *testing.T) {
+	allocated := allocs.By(func() {
+		if _, err := readBody(&greedyReader{left: maxUnparted}, maxUnparted); err != nil {
+			t.Error(err)
+		}
+	})
+	if limit := maxUnparted * 3 / 2; allocated > limit {
+		t.Errorf("reading %d bytes allocates %d, want at most %d", maxUnparted, allocated, limit)
+	}
 }
