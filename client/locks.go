@@ -34,10 +34,12 @@ func (c *Client) LockAll(ctx context.Context, names []string, opts ...LockOption
 func (c *Client) acquireAll(ctx context.Context, names []string, o lockOptions) ([]Grant, error) {
 	var txn op.Txn
 	o.wait = 0
-	for i, name := range names {
-		if slices.Contains(names[:i], name) {
+	seen := make(map[string]bool, len(names))
+	for _, name := range names {
+		if seen[name] {
 			return nil, op.Invalid("names", "have %.64q twice", name)
 		}
+		seen[name] = true
 		ask, err := o.acquire(name)
 		if err != nil {
 			return nil, err

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -85,6 +88,20 @@ func TestWorkIsDoneOnce(t *testing.T) {
 	}
 	if _, err := c.Begin(t.Context(), "w", []byte("pay more"), time.Hour); !errors.Is(err, client.ErrOtherRequest) {
 		t.Errorf("another request: %v", err)
+	}
+}
+
+// A comparison of all pairs of these names takes minutes.
+func TestARepeatedNameIsFoundAmongVeryMany(t *testing.T) {
+	t.Parallel()
+	_, c := startLocal(t, server.LocalConfig{})
+	var seats []string
+	for i := range op.MaxTxnKeys - 1 {
+		seats = append(seats, "seat:"+strconv.Itoa(i))
+	}
+	_, err := c.ReserveAll(t.Context(), append(seats, "seat:7"), minute)
+	if err == nil || !strings.Contains(err.Error(), `"seat:7" twice`) {
+		t.Errorf("err = %v, want one that names the seat", err)
 	}
 }
 
