@@ -1,7 +1,9 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"slices"
 	"strconv"
@@ -12,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )
@@ -89,6 +92,40 @@ func TestWorkIsDoneOnce(t *testing.T) {
 	if _, err := c.Begin(t.Context(), "w", []byte("pay more"), time.Hour); !errors.Is(err, client.ErrOtherRequest) {
 		t.Errorf("another request: %v", err)
 	}
+}
+
+// Sessions take the memory of keys.
+func TestARepeatKeepsNoLongResultInItsSession(t *testing.T) {
+	t.Parallel()
+	_, c := startLocal(t, server.LocalConfig{})
+	const longest = 16<<10 - sha256.Size - 1 // the result that just fills the first read
+	for _, size := range []int{longest - 1, longest, longest + 1, 1 << 20} {
+		name := strconv.Itoa(size)
+		result := cachevalue.Noise(1, size)
+		work := must[*client.Work](t)(c.Begin(t.Context(), name, []byte("request"), time.Hour))
+		if err := work.Complete(t.Context(), result); err != nil {
+			t.Fatal(err)
+		}
+		repeat := must[*client.Work](t)(c.Begin(t.Context(), name, []byte("request"), time.Hour))
+		if !repeat.Done || !bytes.Equal(repeat.Result, result) {
+			t.Errorf("the repeat is done: %v, with %d bytes; want the result of %d", repeat.Done, len(repeat.Result), size)
+		}
+		if kept, limit := largestSessionBytes(t, c), int64(100<<10); kept > limit {
+			t.Errorf("after a result of %d bytes, sessions have %d, want at most %d", size, kept, limit)
+		}
+		if _, err := c.Begin(t.Context(), name, []byte("another"), time.Hour); !errors.Is(err, client.ErrOtherRequest) {
+			t.Errorf("another request: err = %v, want %v", err, client.ErrOtherRequest)
+		}
+	}
+}
+
+func largestSessionBytes(t *testing.T, c *client.Client) (most int64) {
+	for _, node := range must[[]op.NodeStatus](t)(c.Status(t.Context())) {
+		for _, replica := range node.Replicas {
+			most = max(most, replica.SessionBytes)
+		}
+	}
+	return most
 }
 
 // A comparison of all pairs of these names takes minutes.

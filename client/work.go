@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -76,7 +77,7 @@ func (c *Client) Claim(ctx context.Context, name string, request []byte, keep ti
 	begun := op.Set{Key: []byte(w.key), Value: w.record(workBegun, nil), TTL: ms, Protect: true}
 	res, err := c.do(ctx, op.Txn{
 		Compares: []op.Compare{{Key: begun.Key, Cond: op.Cond{Kind: op.CondAbsent}}},
-		Then:     []op.Op{begun, ask}, Else: []op.Op{op.Get{Key: begun.Key}},
+		Then:     []op.Op{begun, ask}, Else: []op.Op{w.readStart()},
 	}, Local)
 	switch {
 	case taken(err):
@@ -86,12 +87,41 @@ func (c *Client) Claim(ctx context.Context, name string, request []byte, keep ti
 	case !res.Unmet:
 		w.Token = res.Results[1].Version
 		return w, nil
-	case w.finished(res.Results[0].Value):
+	}
+	record, err := w.wholeRecord(ctx, res.Results[0].Value)
+	switch {
+	case err != nil:
+		return nil, err
+	case w.finished(record):
 		return w, nil
-	case !bytes.HasPrefix(res.Results[0].Value, w.mark):
+	case !bytes.HasPrefix(record, w.mark):
 		return nil, ErrOtherRequest
 	}
 	return w, w.resume(ctx, opts)
+}
+
+// recordStart is how many bytes of a record the transaction of [Client.Claim] reads. All replicas keep the answer to a write in its
+// session, so a long answer would evict keys.
+const recordStart = 16 << 10
+
+// readStart returns the operation that reads the start of the record. An older cluster can only read all of it.
+func (w *Work) readStart() op.Op {
+	if !compat.At(w.client.caller.Map().FeatureLevel).StringParts {
+		return op.Get{Key: []byte(w.key)}
+	}
+	return op.GetRange{Key: []byte(w.key), End: recordStart - 1}
+}
+
+// wholeRecord takes the result of readStart, and reads the record again if that may be only a part.
+func (w *Work) wholeRecord(ctx context.Context, start []byte) ([]byte, error) {
+	if len(start) != recordStart || !bytes.HasPrefix(start, w.mark) {
+		return start, nil
+	}
+	whole, err := w.client.Get(ctx, w.key, At(Fresh))
+	if errors.Is(err, ErrNotFound) { // it has just expired, and the next caller can begin the work
+		return nil, &BusyError{Name: w.key}
+	}
+	return whole.Bytes, err
 }
 
 // keepFor is milliseconds for the time for which something is remembered.
