@@ -149,7 +149,7 @@ func gatherEntries(b *gather.Buffer, m *raft.AppendEntriesRequest) {
 	b.B = slices.Grow(appendEntriesHead(b.B, m), copiedBytes(m.Entries))
 	for _, l := range m.Entries {
 		b.B = appendLogHead(b.B, l)
-		b.Append(l.Data)
+		b.AppendEntry(l.Data)
 		b.B = fields.AppendBytes(b.B, l.Extensions)
 	}
 }
@@ -167,7 +167,7 @@ func copiedBytes(entries []*raft.Log) (size int) {
 	return size
 }
 
-func hasLongData(l *raft.Log) bool { return len(l.Data) >= gather.Long }
+func hasLongData(l *raft.Log) bool { return len(l.Data) >= gather.LongEntry }
 
 // appendEntriesHead appends all that stands before the entries.
 func appendEntriesHead(b []byte, m *raft.AppendEntriesRequest) []byte {

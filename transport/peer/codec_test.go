@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -202,6 +203,7 @@ func FuzzCall(f *testing.F) {
 
 func TestManyEntriesAreAllocatedOnce(t *testing.T) {
 	const entries, size = 32, 100_000
+	once := allocs.By(func() { _ = slices.Grow([]byte(nil), entries*size) }) // the race detector doubles it
 	m := &raft.AppendEntriesRequest{}
 	for range entries {
 		m.Entries = append(m.Entries, &raft.Log{Data: make([]byte, size)})
@@ -210,7 +212,7 @@ func TestManyEntriesAreAllocatedOnce(t *testing.T) {
 		"appended": func() { appendRequest(nil, m) },
 		"gathered": func() { gatherEntries(&gather.Buffer{}, m) },
 	} {
-		if allocated, limit := allocs.By(encode), entries*size*5/4; allocated > limit {
+		if allocated, limit := allocs.By(encode), once*5/4; allocated > limit {
 			t.Errorf("%s: %d bytes of entries allocate %d, want at most %d", name, entries*size, allocated, limit)
 		}
 	}

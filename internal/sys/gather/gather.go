@@ -2,8 +2,12 @@
 // followers share one copy of a long entry, and a snapshot needs none of a long record.
 package gather
 
-// Long is the length in bytes from which a value is worth a write of its own.
-const Long = 1 << 20
+const (
+	// Long is the length in bytes from which a value is worth a write of its own.
+	Long = 1 << 20
+	// LongEntry is that length for log entries. A busy group fills its entries to just below Long, and each would be copied several times.
+	LongEntry = 256 << 10
+)
 
 // Buffer is a message in pieces. Callers append short fields to B. Positions count the bytes of all pieces.
 type Buffer struct {
@@ -20,8 +24,13 @@ type value struct {
 }
 
 // Append adds a value. A long one must not change while the buffer is in use.
-func (b *Buffer) Append(data []byte) {
-	if len(data) < Long {
+func (b *Buffer) Append(data []byte) { b.append(data, Long) }
+
+// AppendEntry is Append for the data of a log entry.
+func (b *Buffer) AppendEntry(data []byte) { b.append(data, LongEntry) }
+
+func (b *Buffer) append(data []byte, long int) {
+	if len(data) < long {
 		b.B = append(b.B, data...)
 		return
 	}

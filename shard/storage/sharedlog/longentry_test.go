@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/sys/gather"
 
+	"github.com/ringraft/ringraft/internal/testkit/allocs"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
@@ -117,7 +119,7 @@ func TestLongEntriesAreWrittenWithoutACopy(t *testing.T) {
 		}
 		v := createView(t, l, id)
 		var all state
-		for _, sizes := range [][]int{{gather.Long}, {5, gather.Long + 3, gather.Long + 1, 0}, {gather.Long - 1, gather.Long + 2}} {
+		for _, sizes := range [][]int{{gather.Long}, {5, gather.Long + 3, gather.Long + 1, 0}, {gather.LongEntry - 1, gather.LongEntry, gather.Long + 2}} {
 			first := len(all)
 			for _, size := range sizes {
 				all = append(all, randomEntry(uint64(len(all)+1), size))
@@ -130,8 +132,22 @@ func TestLongEntriesAreWrittenWithoutACopy(t *testing.T) {
 		want(t, openLog(t, d), id, all)
 	}
 	var b gather.Buffer
-	appendEntry(&b, ID{1, 1}, randomEntry(1, gather.Long))
+	appendEntry(&b, ID{1, 1}, randomEntry(1, gather.LongEntry))
 	if len(b.B) > 100 {
 		t.Errorf("%d bytes of a long entry were copied", len(b.B))
+	}
+}
+
+func TestABatchOfEntriesIsCopiedOnce(t *testing.T) {
+	const count, size = 32, 100_000
+	once := allocs.By(func() { _ = slices.Grow([]byte(nil), count*size) }) // the race detector doubles it
+	v := createView(t, openLog(t, newFakeDisk(1)), ID{1, 1})
+	var entries []*raft.Log
+	for i := range uint64(count) {
+		entries = append(entries, randomEntry(i+1, size))
+	}
+	allocated := allocs.By(func() { v.encode(&gather.Buffer{}, entries) })
+	if limit := once * 5 / 4; allocated > limit {
+		t.Errorf("%d bytes of entries allocate %d, want at most %d", count*size, allocated, limit)
 	}
 }

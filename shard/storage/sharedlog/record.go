@@ -73,7 +73,7 @@ func appendEntry(b *gather.Buffer, id ID, e *raft.Log) {
 	head = fields.AppendBytes(fields.AppendTime(head, e.AppendedAt), e.Extensions)
 	binary.LittleEndian.PutUint32(head[from+4:], uint32(len(head)-from-recordHead+len(e.Data)))
 	b.B = head
-	b.Append(e.Data)
+	b.AppendEntry(e.Data)
 }
 
 func appendMoved(b, raw []byte) []byte {
@@ -101,6 +101,17 @@ func appendRecord(b []byte, kind recordKind, id ID, numbers ...uint64) []byte {
 // recordSize bounds what appendEntry appends, in bytes.
 func recordSize(e *raft.Log) int {
 	return recordHead + 1 + 6*binary.MaxVarintLen64 + 1 + len(e.Extensions) + len(e.Data)
+}
+
+// copiedBytes returns the most that appendEntry copies of some entries.
+func copiedBytes(entries []*raft.Log) (size int) {
+	for _, e := range entries {
+		size += recordSize(e)
+		if len(e.Data) >= gather.LongEntry {
+			size -= len(e.Data)
+		}
+	}
+	return size
 }
 
 // nextRecord returns the length of the first record in b, or 0 if it is cut off.

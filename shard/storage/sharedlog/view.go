@@ -2,6 +2,7 @@ package sharedlog
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -121,13 +122,17 @@ func (v *View) StoreLogs(entries []*raft.Log) error {
 	if err := v.check(entries); err != nil || len(entries) == 0 {
 		return err
 	}
-	return v.write(operation{view: v, kind: kindEntry, first: entries[0].Index}, func(b *gather.Buffer) {
-		for _, e := range entries {
-			from := b.Len()
-			appendEntry(b, v.id, e)
-			v.stage(from, b.Len())
-		}
-	})
+	return v.write(operation{view: v, kind: kindEntry, first: entries[0].Index}, func(b *gather.Buffer) { v.encode(b, entries) })
+}
+
+// encode allocates at most once. A buffer that grew with each entry would allocate five times as much.
+func (v *View) encode(b *gather.Buffer, entries []*raft.Log) {
+	b.B = slices.Grow(b.B, copiedBytes(entries))
+	for _, e := range entries {
+		from := b.Len()
+		appendEntry(b, v.id, e)
+		v.stage(from, b.Len())
+	}
 }
 
 func (v *View) check(entries []*raft.Log) error {
