@@ -94,31 +94,42 @@ func gatherFrame(k kind, id uint64, target string, encode func(*gather.Buffer)) 
 // readFrame reads a frame whose body has at most limit bytes. The error is io.EOF
 // only if the stream ends between frames.
 func readFrame(r *bufio.Reader, limit int) (frame, error) {
-	head, err := r.Peek(headSize)
+	size, sum, err := readHead(r, limit)
 	if err != nil {
-		if err == io.EOF && len(head) > 0 {
-			err = io.ErrUnexpectedEOF
-		}
 		return frame{}, err
 	}
-	size := int64(binary.LittleEndian.Uint32(head))
-	sum := binary.LittleEndian.Uint32(head[4:])
-	if size < minBodySize || size > int64(limit) {
-		return frame{}, fmt.Errorf("frame of %d bytes, want %d to %d", size, minBodySize, limit)
-	}
-	if _, err := r.Discard(headSize); err != nil {
-		return frame{}, err
-	}
-	body, err := readBody(r, int(size))
+	body, err := readBody(r, nil, size)
 	if err != nil {
 		return frame{}, err
 	}
 	return parseBody(body, sum)
 }
 
-// readBody reads n bytes. It takes memory as they arrive, so a false length costs at most eight times the bytes that were sent.
-func readBody(r io.Reader, n int) ([]byte, error) {
-	b := make([]byte, 0, min(n, readStep))
+// readHead returns the size and the checksum of the next frame's body.
+func readHead(r *bufio.Reader, limit int) (size int, sum uint32, err error) {
+	head, err := r.Peek(headSize)
+	if err != nil {
+		if err == io.EOF && len(head) > 0 {
+			err = io.ErrUnexpectedEOF
+		}
+		return 0, 0, err
+	}
+	length := int64(binary.LittleEndian.Uint32(head))
+	sum = binary.LittleEndian.Uint32(head[4:])
+	if length < minBodySize || length > int64(limit) {
+		return 0, 0, fmt.Errorf("frame of %d bytes, want %d to %d", length, minBodySize, limit)
+	}
+	_, err = r.Discard(headSize)
+	return int(length), sum, err
+}
+
+// readBody reads n bytes, into spare if they fit. Otherwise it takes memory as they arrive, so a false length costs at most eight times
+// the bytes that were sent.
+func readBody(r io.Reader, spare []byte, n int) ([]byte, error) {
+	b := spare[:0:min(n, cap(spare))]
+	if cap(b) < n {
+		b = make([]byte, 0, min(n, readStep))
+	}
 	for len(b) < n {
 		if len(b) == cap(b) {
 			b = append(make([]byte, 0, memoryFor(len(b), n)), b...)

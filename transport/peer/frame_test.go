@@ -93,7 +93,7 @@ func TestMemoryGrowsAsBytesArrive(t *testing.T) {
 	t.Parallel()
 	for _, arrives := range []int{0, 10, readStep, 10 * readStep} {
 		r := &greedyReader{left: arrives}
-		if _, err := readBody(r, 1<<30); err != io.ErrUnexpectedEOF {
+		if _, err := readBody(r, nil, 1<<30); err != io.ErrUnexpectedEOF {
 			t.Fatalf("err = %v, want %v", err, io.ErrUnexpectedEOF)
 		}
 		if limit := 2*arrives + 2*readStep; r.largest > limit {
@@ -151,7 +151,7 @@ func FuzzChunks(f *testing.F) {
 
 func TestAPartIsAllocatedAboutOnce(t *testing.T) {
 	allocated := allocs.By(func() {
-		if _, err := readBody(&greedyReader{left: maxUnparted}, maxUnparted); err != nil {
+		if _, err := readBody(&greedyReader{left: maxUnparted}, nil, maxUnparted); err != nil {
 			t.Error(err)
 		}
 	})

@@ -33,13 +33,15 @@ type frameReader struct {
 	long    []byte // what has come of it
 	held    int    // the room that it has
 	refused frame  // stands for it if it has none: what has come is dropped
+
+	part []byte // the memory of an earlier part, for the next one
 }
 
 // next returns the next whole frame. The error is io.EOF only if the stream ends between frames.
 // Of a frame for which there is no room, only kind and id are returned.
 func (r *frameReader) next() (frame, error) {
 	for {
-		f, err := readFrame(r.r, min(r.limit, maxUnparted))
+		f, err := r.read()
 		switch {
 		case err == io.EOF && r.left > 0:
 			return frame{}, io.ErrUnexpectedEOF
@@ -55,6 +57,30 @@ func (r *frameReader) next() (frame, error) {
 			return r.whole()
 		}
 	}
+}
+
+// read returns the next frame, which may be a part. A part is valid only until the next call.
+func (r *frameReader) read() (frame, error) {
+	size, sum, err := readHead(r.r, min(r.limit, maxUnparted))
+	if err != nil {
+		return frame{}, err
+	}
+	first, _ := r.r.Peek(1) // after an error, readBody fails too
+	isPart := len(first) == 1 && kind(first[0]) == kindPart
+	var spare []byte
+	if isPart {
+		spare = r.part
+	}
+	body, err := readBody(r.r, spare, size)
+	switch {
+	case err != nil:
+		return frame{}, err
+	case isPart && size > len(r.part):
+		r.part = body
+	case !isPart && r.left == 0: // a connection without long frames keeps no memory for them
+		r.part = nil
+	}
+	return parseBody(body, sum)
 }
 
 // hold makes room for a frame that came at once.

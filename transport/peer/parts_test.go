@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/ringraft/ringraft/internal/testkit/allocs"
 )
 
 // writerFunc is an io.Writer.
@@ -229,4 +231,25 @@ func FuzzParts(f *testing.F) {
 			_, err = r.next()
 		}
 	})
+}
+
+func TestPartsShareTheirMemory(t *testing.T) {
+	const frames, size = 8, 4 * partSize
+	o := newOutbox(frames*2*size, 2*size)
+	for range frames {
+		if err := o.put(t.Context(), kindAppend, 1, "", filled(size)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r := framesOf(sent(t, o, func() {}), 2*size)
+	allocated := allocs.By(func() {
+		for range frames {
+			if f, err := r.next(); err != nil || len(f.payload) != size {
+				t.Fatalf("a frame of %d bytes, %v; want %d", len(f.payload), err, size)
+			}
+		}
+	})
+	if limit := frames * size * 5 / 4; allocated > limit {
+		t.Errorf("reading %d bytes allocates %d, want at most %d", frames*size, allocated, limit)
+	}
 }
