@@ -106,6 +106,9 @@ const (
 	keptOps = 2 << 20
 	// headRoom is left free before a first command that is longer. If the entry's head fits there, Build need not copy the command.
 	headRoom = 64 << 10
+	// Between these sizes in bytes, the memory of a builder doubles. The small steps of append would allocate a full entry five times.
+	doublingFrom = 256 << 10
+	doublingTo   = 1 << 20
 )
 
 // Add appends an encoded command. The entry gets no marks.
@@ -116,6 +119,10 @@ func (eb *EntryBuilder) AddMarked(raw, marks []byte) {
 	if len(raw) > keptOps && eb.count == 0 {
 		eb.ops = make([]byte, headRoom, headRoom+len(raw))
 		eb.unused = headRoom
+	}
+	size := len(eb.ops) + len(raw)
+	if eb.count > 0 && size > max(cap(eb.ops), doublingFrom) && size <= doublingTo {
+		eb.ops = append(make([]byte, 0, min(2*size, doublingTo)), eb.ops...)
 	}
 	eb.ops = append(eb.ops, raw...)
 	eb.marks = append(eb.marks, marks...)
