@@ -104,6 +104,12 @@ func (c *call) holdShown(texts ...string) bool {
 	return c.hold(size)
 }
 
+// canAnswerWith reports whether the answer, with n more bytes, would still fit into the node's memory for clients.
+func (c *call) canAnswerWith(n int) bool {
+	memory := c.server.cfg.Memory
+	return memory == nil || int64(answerCopies*(c.encoded+n)) <= memory.Limit()
+}
+
 // holdElements is holdShown for the answer of a command.
 func (c *call) holdElements(a collection.Answer) bool {
 	size := len(a.List) * shownCost

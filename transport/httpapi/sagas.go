@@ -15,7 +15,7 @@ import (
 func sagaResources() []resource {
 	return []resource{
 		{path: "/-/sagas", actions: []action{
-			{method: http.MethodGet, id: "listSagas", summary: "Sagas, up to 1000.", query: []parameter{{"name", "of the sagas; default: all"}, {"stuck", "true: only those that need attention"}}, gives: "Sagas", statuses: []int{200, 500, 503}, serve: (*call).listSagas},
+			{method: http.MethodGet, id: "listSagas", summary: "Sagas, up to 1000, and as many as the node has memory for.", query: []parameter{{"name", "of the sagas; default: all"}, {"stuck", "true: only those that need attention"}}, gives: "Sagas", statuses: []int{200, 500, 503}, serve: (*call).listSagas},
 		}},
 		{path: "/-/sagas/{key}", actions: []action{
 			{method: http.MethodGet, id: "showSaga", summary: "A saga's state and history.", query: []parameter{{"id", "of the saga"}}, gives: "Saga", statuses: []int{200, 404, 414, 500, 503}, serve: (*call).showSaga},
@@ -26,6 +26,7 @@ func sagaResources() []resource {
 
 type sagasDocument struct {
 	Sagas []saga.Document `json:"sagas"`
+	More  bool            `json:"more,omitempty"` // further sagas did not fit
 }
 
 func (c *call) listSagas() (answer, *problem) {
@@ -41,12 +42,14 @@ func (c *call) listSagas() (answer, *problem) {
 		if stuck && !s.Stuck() {
 			continue
 		}
+		if len(doc.Sagas) == op.MaxKeys || len(doc.Sagas) > 0 && !c.canAnswerWith(len(s.State.Data)) {
+			doc.More = true
+			break
+		}
 		if !c.holdSaga(s) {
 			return answer{}, c.errNoMemory()
 		}
-		if doc.Sagas = append(doc.Sagas, s.Document()); len(doc.Sagas) == op.MaxKeys {
-			break
-		}
+		doc.Sagas = append(doc.Sagas, s.Document())
 	}
 	return c.readAnswer(doc)
 }

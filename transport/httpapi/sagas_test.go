@@ -5,12 +5,14 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ringraft/ringraft/access"
 	api "github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/saga"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -90,5 +92,26 @@ func TestCorrectionNamesTheUserWhoMadeIt(t *testing.T) {
 		if r := f.send("GET", "/-/sagas/order"+by+"?id=17", "", login); !strings.Contains(r.body, `"by":"`+want+`"`) {
 			t.Errorf("with by %q: %s; want %q", by, r.body, want)
 		}
+	}
+}
+
+func TestAListOfSagasEndsWhereTheMemoryDoes(t *testing.T) {
+	t.Parallel()
+	const sagas, size = 20, 100_000
+	f := startFront(t, Config{Memory: budget.New(1 << 20)})
+	c := api.Within(f.server.cfg.Cluster, new(caller.Seen), access.System)
+	s := saga.Saga[string]{Name: "order", Pivot: saga.Step[string]{Name: "pay", Do: saga.Nothing[string]}}
+	for i := range sagas {
+		if _, err := s.Start(t.Context(), c, strconv.Itoa(i), strings.Repeat("x", size)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r := f.send("GET", "/-/sagas", "")
+	var list sagasDocument
+	if r.status != 200 || json.Unmarshal([]byte(r.body), &list) != nil {
+		t.Fatalf("%d %.200s", r.status, r.body)
+	}
+	if len(list.Sagas) != 3 || !list.More {
+		t.Errorf("got %d sagas, and more = %v; want 3, and more", len(list.Sagas), list.More)
 	}
 }

@@ -70,7 +70,7 @@ func schemas() object {
 		"JobPage":    fields(object{"jobs": list(fields(claimedFields(), object{"due": text("a date"), "worker": text("")})), "next": text("the cursor of the next page; missing at the end")}),
 		"JobChange":  fields(object{"change": text("retry or remove"), "jobs": list(number())}),
 		"Count":      fields(object{"jobs": number()}),
-		"Sagas":      fields(object{"sagas": list(fields(sagaFields()))}),
+		"Sagas":      fields(object{"sagas": list(fields(sagaFields())), "more": flag()}),
 		"Saga":       fields(sagaFields()),
 		"Correction": fields(object{"id": text("of the saga"), "correction": text("retry, undo, happened or not-happened"), "by": text("who decides this; the name of the user is kept in any case"), "why": text("needed for all but retry")}),
 
