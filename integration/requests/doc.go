@@ -19,8 +19,15 @@
 //  4. A small write beside it gets no error, and waits for one such request at most (bystander_test.go).
 //  5. With ten times the data, its cost grows no faster than in Redis (growth_test.go).
 //
+// # Workflows
+//
+// Redis has no counterpart of the native locks, queues, outboxes, sagas, watches and loads. A workflow takes many or large items through
+// their operations, with the Go client or HTTP (workflow_test.go). Its results must be what it has put in, and each of its steps has the
+// properties 2 to 5. coverage_test.go fails for an operation that has neither a form nor a step.
+//
+// # Exceptions
+//
 // differences_test.go has the exceptions that the manual documents. share_test.go says which trials a seed runs. largest_test.go has
 // requests at the limit of a full node's memory.
-//
 // See docs/internals/testing.md#every-request for the flags.
 package requests

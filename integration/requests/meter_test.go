@@ -82,6 +82,16 @@ func (c census) bytes() (sum int) {
 	return sum
 }
 
+// withSessionsOf returns the census as if the sessions had not grown since an earlier one. So their answers do not count as stored.
+func (c census) withSessionsOf(before census) census {
+	c.leaders = maps.Clone(c.leaders)
+	for id, group := range c.leaders {
+		group.Bytes -= max(0, group.SessionBytes-before.leaders[id].SessionBytes)
+		c.leaders[id] = group
+	}
+	return c
+}
+
 func (c census) capacity() (sum int) {
 	for _, group := range c.leaders {
 		sum += int(group.Limit)

@@ -19,6 +19,7 @@ type catalog struct {
 	samples      []sample
 	room         room
 	overhead     usage // of a measurement without a request
+	batches      int   // how many the workflows have had
 }
 
 func TestEveryRequest(t *testing.T) {
@@ -49,14 +50,10 @@ func runSeed(t *testing.T, r *rig) {
 	}
 	checkPaths(t, r)
 	for _, tr := range c.trials() {
-		isUsable := true
-		t.Run(tr.name(), func(t *testing.T) { isUsable = tr.run(t) })
-		if isUsable {
-			continue
-		}
-		if err := r.start(); err != nil {
-			t.Fatalf("starting a new cluster: %v", err)
-		}
+		runTrial(t, r, tr.name(), tr.run)
+	}
+	for _, tr := range c.workflowTrials() {
+		runTrial(t, r, tr.name(), tr.run)
 	}
 	if err := r.replay(r.nodes[0]); err != nil {
 		t.Fatalf("at the last replay: %v; %v", err, r.checkMemory())
@@ -66,6 +63,18 @@ func runSeed(t *testing.T, r *rig) {
 		t.Fatal(err)
 	}
 	livecluster.WantEqualDigests(t, state.nodes)
+}
+
+// runTrial starts a new cluster after a trial that has left an unusable one.
+func runTrial(t *testing.T, r *rig, name string, run func(*testing.T) (isUsable bool)) {
+	isUsable := true
+	t.Run(name, func(t *testing.T) { isUsable = run(t) })
+	if isUsable {
+		return
+	}
+	if err := r.start(); err != nil {
+		t.Fatalf("starting a new cluster: %v", err)
+	}
 }
 
 // newCatalog starts the cluster, and asks it what to try.

@@ -250,8 +250,9 @@ func (r *rig) dialAs(n *node, user string, database int) (*conn, error) {
 
 func (r *rig) dialRedis() (*conn, error) { return dial("unix", r.redisSocket, selection(r.database())) }
 
+// dialClient returns a patient client. On a busy machine, another one sends its writes again, and that adds to their cost.
 func (r *rig) dialClient() (*client.Client, error) {
-	cfg := client.Config{RequestTimeout: suite.Timeout, DialTimeout: suite.Timeout}
+	cfg := client.Config{RequestTimeout: suite.Timeout, AttemptTimeout: suite.Timeout, DialTimeout: suite.Timeout}
 	for _, n := range r.nodes {
 		cfg.Endpoints = append(cfg.Endpoints, n.Native)
 	}
@@ -264,13 +265,18 @@ func (r *rig) dialClient() (*client.Client, error) {
 	return client.New(ctx, cfg)
 }
 
-// exchange sends an HTTP request as the administrator.
-func (r *rig) exchange(req *http.Request) (res *http.Response, body []byte, err error) {
+// open sends an HTTP request as the administrator.
+func (r *rig) open(req *http.Request) (*http.Response, error) {
 	if r.has(tenants) {
 		req.SetBasicAuth(adminUser, password)
 	}
 	req.Header.Set("Accept-Encoding", "identity")
-	res, err = r.web.Do(req)
+	return r.web.Do(req)
+}
+
+// exchange is open for a response that ends.
+func (r *rig) exchange(req *http.Request) (res *http.Response, body []byte, err error) {
+	res, err = r.open(req)
 	if err != nil {
 		return nil, nil, err
 	}

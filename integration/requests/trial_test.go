@@ -38,6 +38,10 @@ type outcome struct {
 	redisCPU     float64
 }
 
+func (o outcome) figures() string {
+	return fmt.Sprintf("%.2f MiB allocated, %.2f s, %d keys evicted", o.used.allocated/mib, o.used.cpu, o.after.evictedSince(o.before))
+}
+
 // faults has the counts that were too high, by the name of their property.
 type faults map[string]error
 
@@ -47,17 +51,23 @@ func (f faults) add(property string, fault error) {
 	}
 }
 
-// run reports whether the cluster can serve further trials.
-func (tr trial) run(t *testing.T) (isUsable bool) {
-	recurring, err := tr.attempt(t)
+// recurringFaults returns the faults that all attempts have.
+func recurringFaults(attempt func() (faults, error)) (faults, error) {
+	recurring, err := attempt()
 	for range attempts - 1 {
 		if err != nil || len(recurring) == 0 {
 			break
 		}
 		var again faults
-		again, err = tr.attempt(t)
+		again, err = attempt()
 		maps.DeleteFunc(recurring, func(property string, _ error) bool { return again[property] == nil })
 	}
+	return recurring, err
+}
+
+// run reports whether the cluster can serve further trials.
+func (tr trial) run(t *testing.T) (isUsable bool) {
+	recurring, err := recurringFaults(func() (faults, error) { return tr.attempt(t) })
 	if err == nil && tr.isReplayed() {
 		if err = tr.rig.replay(tr.front); err != nil {
 			err = fmt.Errorf("at the replay of %s: %w", tr.front.ID, err)
@@ -108,7 +118,7 @@ func (tr trial) attempt(t *testing.T) (faults, error) {
 			return nil, err
 		}
 		if *figuresFlag {
-			t.Logf("%v: %.2f MiB allocated, %.2f s, %d keys evicted", s, o.used.allocated/mib, o.used.cpu, o.after.evictedSince(o.before))
+			t.Logf("%v: %s", s, o.figures())
 		}
 		found.add("eviction", tr.checkEviction(o))
 		outcomes = append(outcomes, o)
@@ -160,7 +170,13 @@ func (tr trial) observe(s shape, found faults) (o outcome, err error) {
 	if err != nil {
 		return o, err
 	}
-	got, err := tr.meter(commands, &o)
+	var got []redis.Reply
+	err = tr.meter(&o, func() (err error) {
+		if got, err = tr.send(commands); err != nil {
+			return fmt.Errorf("sending the request: %w", err)
+		}
+		return nil
+	})
 	if err != nil {
 		return o, err
 	}
@@ -193,24 +209,24 @@ func (tr trial) observe(s shape, found faults) (o outcome, err error) {
 	return o, err
 }
 
-// meter sends the request to the cluster, and notes what that costs until all replicas have applied it.
-func (tr trial) meter(commands []command, o *outcome) (got []redis.Reply, err error) {
-	if o.before, err = tr.rig.topUp(); err != nil {
-		return nil, err
+// meter notes what a request costs until all replicas have applied it.
+func (c *catalog) meter(o *outcome, send func() error) (err error) {
+	if o.before, err = c.rig.topUp(); err != nil {
+		return err
 	}
-	start, err := tr.rig.readUsage()
+	start, err := c.rig.readUsage()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if got, err = tr.send(commands); err != nil {
-		return nil, fmt.Errorf("sending the request: %w", err)
+	if err := send(); err != nil {
+		return err
 	}
-	if o.after, err = tr.rig.settle(); err != nil {
-		return nil, err
+	if o.after, err = c.rig.settle(); err != nil {
+		return err
 	}
-	end, err := tr.rig.readUsage()
-	o.used = end.minus(start).minus(tr.overhead)
-	return got, err
+	end, err := c.rig.readUsage()
+	o.used = end.minus(start).minus(c.overhead)
+	return err
 }
 
 // askRedis sends the request to Redis, and notes its work.
