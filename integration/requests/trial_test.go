@@ -211,7 +211,11 @@ func (tr trial) observe(s shape, found faults) (o outcome, err error) {
 
 // meter notes what a request costs until all replicas have applied it.
 func (c *catalog) meter(o *outcome, send func() error) (err error) {
-	if o.before, err = c.rig.topUp(); err != nil {
+	err = c.rig.await(func() (err error) { // if only one of several groups has room, it gets few of the new keys
+		o.before, err = c.rig.topUp()
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	start, err := c.rig.readUsage()
