@@ -110,7 +110,9 @@ func (tr trial) memoryOf(o outcome) int {
 }
 
 // requestMemory is what a request can have on a full node. See the same section.
-func (s setup) requestMemory() int { return map[int]int{256: 78, 512: 126, 1024: 182}[s.memory/mib] * mib }
+func (s setup) requestMemory() int {
+	return map[int]int{256: 78, 512: 126, 1024: 182}[s.memory/mib] * mib
+}
 
 // scriptMemory is what one script may use. See reference/limits.md, "Scripts", and reference/sizing.md for --client-memory.
 func (s setup) scriptMemory() int { return max(s.memory/8, 64*mib) * 3 / 8 * 3 / 4 }

@@ -29,5 +29,6 @@
 //
 // differences_test.go has the exceptions that the manual documents. share_test.go says which trials a seed runs. largest_test.go has
 // requests at the limit of a full node's memory.
+//
 // See docs/internals/testing.md#every-request for the flags.
 package requests
