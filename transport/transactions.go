@@ -1,6 +1,8 @@
 package transport
 
 import (
+	"sync"
+
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/claim"
 	"github.com/ringraft/ringraft/internal/commitmemory"
@@ -14,11 +16,11 @@ func (c *serverConn) reserveTransaction(o op.Op, frame int) (held int, err error
 	if frame <= budget.LongValue && !commitmemory.HasManyKeys(txn) {
 		return 0, nil
 	}
-	described := op.ClaimOf(o, c.user)
+	describe := sync.OnceValue(func() claim.Claim { return op.ClaimOf(o, c.user) })
 	c.writer.Signal() // earlier answers must not wait too
-	held, err = commitmemory.Reserve(c.account, txn, frame > op.MaxMessage, func() claim.Claim { return described })
-	if err == nil {
-		err = c.account.Admit(described)
+	held, err = commitmemory.Reserve(c.account, txn, frame > op.MaxMessage, describe)
+	if err == nil && frame > budget.LongValue {
+		err = c.account.Admit(describe())
 	}
 	if err != nil {
 		return 0, err

@@ -99,12 +99,8 @@ func EvictableFor(stored int) int64 { return int64(stored + stored/4) }
 func (a *Account) AwaitEvicting(n int, evictable int64, describe func() claim.Claim) error {
 	err := a.AwaitAs(Computing, n, nil)
 	shortage, refused := errors.AsType[*Shortage](err)
-	if !refused || !shortage.Final {
+	if !refused || !shortage.Final || shortage.Wanted-shortage.Limit > evictable {
 		return err
-	}
-	if shortage.Wanted-shortage.Limit > evictable {
-		shortage.Limit += evictable
-		return shortage
 	}
 	return a.AwaitAs(Changing, n, describe)
 }
