@@ -88,12 +88,16 @@ func TestRulesSurviveSplitsAndRestores(t *testing.T) {
 	if got := listedRules(t, other); len(got) != 2 || got[0] != want[0] || got[1].Evict != "noeviction" {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	importKilos(t, s, "@db3:more", 3000)
-	got := listedRules(t, s)[0]
-	for got.Bytes > 4<<20 { // until the groups have their new shares
+	got := want[0]
+	const full = 4000 << 10
+	for round := 0; round < 3 && got.Bytes < full; round++ { // a group whose share grows after its last write has room again
+		importKilos(t, s, fmt.Sprint("@db3:more", round, ":"), 3000)
 		got = listedRules(t, s)[0]
+		for got.Bytes > 4<<20 { // until the groups have their new shares
+			got = listedRules(t, s)[0]
+		}
 	}
-	if got.Bytes < 4000<<10 {
+	if got.Bytes < full {
 		t.Errorf("got %+v after the splits, want a full quota", got)
 	}
 }
