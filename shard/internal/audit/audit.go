@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,10 +115,10 @@ func (au *Auditor) Approve(ctx context.Context, index uint64) error {
 		return nil
 	}
 	isAway := func(node string) bool { return node != au.self && !au.peers.Reachable(node) }
-	ctx, cancel := context.WithTimeout(ctx, approveTimeout)
+	asking, cancel := context.WithTimeout(ctx, approveTimeout)
 	defer cancel()
 	for try := 0; known; try++ {
-		others, all := au.ask(ctx, index)
+		others, all := au.ask(asking, index)
 		if differ(digest, others) {
 			return errStatesDiffer
 		}
@@ -125,9 +126,12 @@ func (au *Auditor) Approve(ctx context.Context, index uint64) error {
 			au.noteAgreement(index)
 			return nil
 		}
-		if slices.ContainsFunc(placed.Warm(), isAway) || timing.Retries.Pause(ctx, try) != nil {
+		if slices.ContainsFunc(placed.Warm(), isAway) || timing.Retries.Pause(asking, try) != nil {
 			break
 		}
+	}
+	if err := cmp.Or(ctx.Err(), au.ctx.Err()); err != nil { // the replica may be closing for a replay, which must not load this state
+		return err
 	}
 	au.unagreed.Store(index)
 	return nil

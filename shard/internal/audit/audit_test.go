@@ -1,6 +1,29 @@
 package audit
 
-import "testing"
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/consensus"
+)
+
+func TestAClosingReplicaWritesNoUncomparedSnapshot(t *testing.T) {
+	t.Parallel()
+	ctx, closeReplica := context.WithCancel(t.Context())
+	defer closeReplica()
+	au := &Auditor{ctx: ctx, fsm: raftfsm.New(raftfsm.Config{}), placed: func() placement.Group { return placement.Group{Cold: []string{"n3"}} }}
+	au.Start(new(consensus.Replica))
+	if err := au.Approve(ctx, 7); err != nil || !au.isDoubtful() {
+		t.Errorf("while it runs: err = %v, doubtful = %v; want a doubtful snapshot", err, au.isDoubtful())
+	}
+	closeReplica()
+	if err := au.Approve(ctx, 8); !errors.Is(err, context.Canceled) {
+		t.Errorf("while it closes: err = %v, want %v", err, context.Canceled)
+	}
+}
 
 func TestOutvoted(t *testing.T) {
 	t.Parallel()
