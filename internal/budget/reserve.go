@@ -99,10 +99,16 @@ func EvictableFor(stored int) int64 { return int64(stored + stored/4) }
 func (a *Account) AwaitEvicting(n int, evictable int64, describe func() claim.Claim) error {
 	err := a.AwaitAs(Computing, n, nil)
 	shortage, refused := errors.AsType[*Shortage](err)
-	if !refused || !shortage.Final || shortage.Wanted-shortage.Limit > evictable {
+	if !refused || !shortage.Final {
 		return err
 	}
-	return a.AwaitAs(Changing, n, describe)
+	if shortage.Wanted-shortage.Limit <= evictable {
+		return a.AwaitAs(Changing, n, describe)
+	}
+	if describe != nil && a.hasNode() { // more memory would not help against a quota
+		shortage.Refusal = a.check(describe())
+	}
+	return shortage
 }
 
 // AwaitWithinLimit is Await for a client that has not logged in. It gets none of the records' memory.
