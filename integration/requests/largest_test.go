@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -96,22 +97,27 @@ func TestTheLargestWritesEvictWhatTheyStoreOrNothing(t *testing.T) {
 		{"http", 40_000, 100, true},
 		{"http", 150_000, 100, false},
 	} {
-		t.Run(w.String(), func(t *testing.T) { w.check(t, r) })
+		t.Run(w.String(), func(t *testing.T) {
+			recurring, err := r.recurringFaults(func() (faults, error) { return w.attempt(r) })
+			if err := errors.Join(err, recurring["eviction"], r.checkMemory()); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 
-func (w largeWrite) check(t *testing.T, r *rig) {
+func (w largeWrite) attempt(r *rig) (faults, error) {
 	before, err := r.topUp()
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	replies, err := w.send(r)
 	if err != nil {
-		t.Fatalf("%v; %v", err, r.checkMemory())
+		return nil, err
 	}
 	after, err := r.settle()
 	if err != nil {
-		t.Fatalf("%v; %v", err, r.checkMemory())
+		return nil, err
 	}
 	removal := command{"DEL"} // so that only ballast is ever evicted
 	for i := range w.count {
@@ -119,25 +125,30 @@ func (w largeWrite) check(t *testing.T, r *rig) {
 	}
 	removed, err := r.ours.must(removal)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
+	}
+	if err := w.checkOutcome(replies, removed[0].Number()); err != nil {
+		return nil, wrongReply{err}
 	}
 	allowed := before.capacity() / 50
+	if w.works {
+		allowed += w.count * (w.size + elementOverhead) * 3 / 2
+	}
+	if evicted := after.evictedSince(before) * ballastSize; evicted > allowed {
+		return faults{"eviction": fmt.Errorf("it evicts %d MiB, want at most %d", evicted/mib, allowed/mib)}, nil
+	}
+	return nil, nil
+}
+
+func (w largeWrite) checkOutcome(replies []redis.Reply, storedKeys int) error {
 	refusal := slices.IndexFunc(replies, isError)
 	switch {
 	case w.works && refusal >= 0:
-		t.Errorf("got %s, want no error", replies[refusal].Line())
-	case w.works:
-		allowed += w.count * (w.size + elementOverhead) * 3 / 2
-	case refusal < 0 || !namesALimit(replies[refusal]):
-		t.Errorf("got %s, want an error that names the limit", replies[len(replies)-1].Line())
+		return fmt.Errorf("got %s, want no error", replies[refusal].Line())
+	case !w.works && (refusal < 0 || !namesALimit(replies[refusal])):
+		return fmt.Errorf("got %s, want an error that names the limit", replies[len(replies)-1].Line())
+	case storedKeys != w.storedKeys():
+		return fmt.Errorf("it has stored %d keys, want %d", storedKeys, w.storedKeys())
 	}
-	if keys := removed[0].Number(); keys != w.storedKeys() {
-		t.Errorf("it has stored %d keys, want %d", keys, w.storedKeys())
-	}
-	if evicted := after.evictedSince(before) * ballastSize; evicted > allowed {
-		t.Errorf("it evicts %d MiB, want at most %d", evicted/mib, allowed/mib)
-	}
-	if err := r.checkMemory(); err != nil {
-		t.Fatal(err)
-	}
+	return nil
 }

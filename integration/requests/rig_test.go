@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,6 +53,8 @@ type rig struct {
 	redis   *conn
 	store   store
 	ballast ballast
+
+	knownDemotions int // when ours was connected
 }
 
 func newRig(t *testing.T, s setup) *rig {
@@ -156,6 +159,7 @@ func (r *rig) connect() (err error) {
 			return err
 		}
 	}
+	r.knownDemotions = r.demotions()
 	if r.client, err = r.dialClient(); err != nil {
 		return err
 	}
@@ -168,6 +172,14 @@ func (r *rig) connect() (err error) {
 	r.store.servers = []*conn{r.ours, r.redis}
 	_, err = r.ours.must(command{"DBSIZE"})
 	return err
+}
+
+// demotions returns how often the running nodes have disconnected their Redis clients for a new master.
+func (r *rig) demotions() (count int) {
+	for _, n := range r.nodes {
+		count += strings.Count(n.Process.Log(), "this node has become a replica; its Redis clients are disconnected")
+	}
+	return count
 }
 
 func (r *rig) disconnect() {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/redis"
 )
 
@@ -51,8 +52,23 @@ func (f faults) add(property string, fault error) {
 	}
 }
 
-// recurringFaults returns the faults that all attempts have.
-func recurringFaults(attempt func() (faults, error)) (faults, error) {
+// recurringFaults returns the faults that all attempts have. A master that becomes a replica disconnects its clients, which can happen
+// after a replay, or if its disk is slow. Then the attempts start again on a new cluster.
+func (r *rig) recurringFaults(attempt func() (faults, error)) (faults, error) {
+	recurring, err := faultsOfAll(attempt)
+	if err == nil || r.demotions() == r.knownDemotions || r.checkMemory() != nil {
+		return recurring, err
+	}
+	if _, isWrongReply := errors.AsType[wrongReply](err); isWrongReply {
+		return recurring, err
+	}
+	if err := r.start(); err != nil {
+		return nil, err
+	}
+	return faultsOfAll(attempt)
+}
+
+func faultsOfAll(attempt func() (faults, error)) (faults, error) {
 	recurring, err := attempt()
 	for range attempts - 1 {
 		if err != nil || len(recurring) == 0 {
@@ -67,7 +83,7 @@ func recurringFaults(attempt func() (faults, error)) (faults, error) {
 
 // run reports whether the cluster can serve further trials.
 func (tr trial) run(t *testing.T) (isUsable bool) {
-	recurring, err := recurringFaults(func() (faults, error) { return tr.attempt(t) })
+	recurring, err := tr.rig.recurringFaults(func() (faults, error) { return tr.attempt(t) })
 	if err == nil && tr.isReplayed() {
 		if err = tr.rig.replay(tr.front); err != nil {
 			err = fmt.Errorf("at the replay of %s: %w", tr.front.ID, err)
@@ -82,7 +98,7 @@ func (tr trial) run(t *testing.T) (isUsable bool) {
 	}
 	_, isWrongReply := errors.AsType[wrongReply](err)
 	if err != nil {
-		t.Errorf("%v (%s)", err, tr.circumstances())
+		t.Errorf("%v (%s)\n%s", err, tr.circumstances(), cluster.Tail(tr.front.Process.Log()))
 	}
 	return excess == nil && (err == nil || isWrongReply)
 }

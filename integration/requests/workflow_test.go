@@ -116,7 +116,7 @@ func (tr workflowTrial) name() string { return tr.scene + "/" + tr.workflow.name
 
 // run reports whether the cluster can serve further trials.
 func (tr workflowTrial) run(t *testing.T) (isUsable bool) {
-	recurring, err := recurringFaults(func() (faults, error) { return tr.attempt(t) })
+	recurring, err := tr.rig.recurringFaults(func() (faults, error) { return tr.attempt(t) })
 	if err == nil && *suite.LongFlag { // in the short form, the seed's last replay follows the workflows
 		if err = tr.rig.replay(tr.front); err != nil {
 			err = fmt.Errorf("at the replay: %w", err)
