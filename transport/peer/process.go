@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -30,7 +31,7 @@ type processes struct {
 type process struct {
 	incarnation string
 	number      uint64
-	streams     []*stream // its connections for traffic, in both directions; some may be closed
+	streams     []*stream // its connections for traffic, in both directions
 	// answered is the last process that this node has dialled. An accepted connection proves less: it may have waited in the listener's
 	// backlog while its process ended.
 	answered uint64
@@ -55,7 +56,7 @@ func (ps *processes) register(s *stream, remote introduction, dialled bool) (rep
 		p = &process{incarnation: remote.identity.Incarnation}
 		ps.byNode[node] = p
 	}
-	p.streams = slices.DeleteFunc(p.streams, func(s *stream) bool { return s.closed.Load() })
+	p.dropClosed()
 	if remote.process != p.number {
 		alive := slices.ContainsFunc(p.streams, func(s *stream) bool { return s.quiet() < ps.silence })
 		if alive || slices.Contains(p.retired, remote.process) {
@@ -67,11 +68,21 @@ func (ps *processes) register(s *stream, remote introduction, dialled bool) (rep
 	}
 	if remote.purpose == forTraffic {
 		p.streams = append(p.streams, s)
+		context.AfterFunc(s.life, func() {
+			ps.mu.Lock()
+			defer ps.mu.Unlock()
+			p.dropClosed()
+		})
 	}
 	if dialled {
 		p.retirePredecessor()
 	}
 	return replaced, nil
+}
+
+// dropClosed lets go of the connections that have ended, and so of their buffers.
+func (p *process) dropClosed() {
+	p.streams = slices.DeleteFunc(p.streams, func(s *stream) bool { return s.life.Err() != nil })
 }
 
 func (p *process) retirePredecessor() {

@@ -135,6 +135,28 @@ func TestConnectionsOfMembersAreBounded(t *testing.T) {
 	})
 }
 
+func TestANodeKeepsNoConnectionThatHasEnded(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newFabricTown()
+		a := w.node(t, Config{Self: in("a")})
+		kept := func() int {
+			synctest.Wait()
+			a.processes.mu.Lock()
+			defer a.processes.mu.Unlock()
+			return len(a.processes.byNode["b"].streams)
+		}
+		first, _, _ := knock(t, w, in("b"), forTraffic)
+		knock(t, w, in("b"), forTraffic)
+		if n := kept(); n != 2 {
+			t.Fatalf("the node keeps %d connections, want 2", n)
+		}
+		first.Close()
+		if n := kept(); n != 1 {
+			t.Errorf("the node keeps %d connections after one has ended, want 1", n)
+		}
+	})
+}
+
 // TestStrangersCallsTakeNoPlaceFromMembers: somebody calls again and again, and is not answered.
 func TestStrangersCallsTakeNoPlaceFromMembers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"net"
 	"os"
@@ -31,15 +32,17 @@ type stream struct {
 	patience time.Duration   // for a read or a piece of a write; set before it is shared
 	until    time.Time       // if set, no deadline lies behind it; for the handshake
 	opened   time.Time
-	heard    atomic.Int64 // ns after opened at which something last arrived
-	expired  atomic.Int32 // waits of Read since then
-	wrote    atomic.Bool  // since outbound.ping last looked
-	closed   atomic.Bool
+	heard    atomic.Int64    // ns after opened at which something last arrived
+	expired  atomic.Int32    // waits of Read since then
+	wrote    atomic.Bool     // since outbound.ping last looked
+	life     context.Context // ends at Close
+	end      context.CancelFunc
 }
 
 func newStream(c net.Conn, patience time.Duration) *stream {
 	s := &stream{Conn: c, socket: secured.NewSocket(c), patience: patience, opened: time.Now()}
 	s.reader = bufio.NewReader(s)
+	s.life, s.end = context.WithCancel(context.Background())
 	return s
 }
 
@@ -92,7 +95,7 @@ func (s *stream) Write(b []byte) (int, error) {
 }
 
 func (s *stream) Close() error {
-	s.closed.Store(true)
+	s.end()
 	return s.Conn.Close()
 }
 
