@@ -192,3 +192,29 @@ func TestAHeadHasOnlyAShortValue(t *testing.T) {
 		}
 	}
 }
+
+func TestTheReadsOfATransactionShareTheirMemory(t *testing.T) {
+	f := limitedAt(compat.Newest, op.DefaultMaxBytes)
+	for i := range pageCount {
+		do(t, f, 1, op.Element{Key: pageKey(i), Name: []byte("hset"), Args: [][]byte{[]byte("key"), pageKey(i)}})
+	}
+	reads := onEachPage(func(key []byte) op.Op {
+		return op.Elements{Key: key, Name: []byte("hget"), Args: [][]byte{[]byte("key")}}
+	})
+	for _, write := range []op.Write{op.Txn{Then: reads}, op.Prepare{Attempt: attemptOf(1, 1), Ops: reads}} {
+		entry := entryOf(2, nil, write)
+		var results []op.Result
+		allocated := allocs.By(func() { results = applyEntry(t, f, entry) })
+		if n := len(results[0].Results); n != pageCount {
+			t.Fatalf("%s has %d results: %v", write.Code(), n, results[0].Err)
+		}
+		for i, res := range results[0].Results {
+			if !bytes.Equal(res.Value, pageKey(i)) {
+				t.Fatalf("read %d of %s returns %q", i, write.Code(), res.Value)
+			}
+		}
+		if perRead := allocated / pageCount; perRead > 2<<10 && !reuse.Poisoning {
+			t.Errorf("%s allocates %d bytes for each read", write.Code(), perRead)
+		}
+	}
+}
