@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -181,14 +182,21 @@ func TestFewElementsBeyondTheLimitOfRepliesAreRead(t *testing.T) {
 	c := dial(t, address)
 	var elements []string
 	for i := range count {
-		elements = append(elements, fmt.Sprint(i, strings.Repeat("e", 900_000)))
-		c.send("RPUSH k " + elements[i])
-		if got, want := c.read(), fmt.Sprint(":", i+1); got != want {
-			t.Fatalf("RPUSH: %s, want %s", got, want)
-		}
+		elements = append(elements, fmt.Sprintf("%02d%s", i, strings.Repeat("e", 900_000)))
+		c.want("RPUSH list "+elements[i], fmt.Sprint(":", i+1))
+		c.want(fmt.Sprint("HSET hash ", i, " ", elements[i]), ":1")
 	}
-	if got := c.do("LRANGE k 0 -1"); got != fmt.Sprint(elements) {
+	list := fmt.Sprint(elements)
+	if got := c.do("LRANGE list 0 -1"); got != list {
 		t.Errorf("LRANGE: %d bytes: %.200q", len(got), got)
+	}
+	for _, line := range []string{"LRANGE list 0 -1", "HVALS hash"} {
+		c.want("MULTI", "+OK")
+		c.want(line, "+QUEUED")
+		got := c.do("EXEC")
+		if !slices.Equal(slices.Sorted(strings.FieldsSeq(strings.Trim(got, "[]"))), elements) {
+			t.Errorf("%s in MULTI: %d bytes: %.200q", line, len(got), got)
+		}
 	}
 }
 

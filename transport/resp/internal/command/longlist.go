@@ -22,6 +22,8 @@ const (
 	fewElements = 2
 	// partBytes is the size at which the parts stop growing.
 	partBytes = 1 << 20
+	// wholeBytes is how many bytes of pages a command reads in one go. Beyond that, it begins again in parts.
+	wholeBytes = 4 << 20
 )
 
 // listReader is a command that can be read in parts.
@@ -45,7 +47,26 @@ func withListReaders(rows []Spec) []Spec {
 
 // isLongList reports whether so many elements are read in parts.
 func (t *Tx) isLongList(elements int) bool {
-	return elements >= longList || elements >= fewElements && t.LargeAnswer()
+	return elements >= longList || elements >= fewElements && (t.hasLongReply || t.LargeAnswer())
+}
+
+// replyList answers a command with a listReader. replyWhole does that without parts.
+func (t *Tx) replyList(q Request, r *wire.Reply, replyWhole func()) error {
+	handled, err := t.replyLongList(q, r)
+	if handled {
+		return err
+	}
+	fits := t.ReadWithin(wholeBytes, replyWhole)
+	if fits {
+		return nil
+	}
+	t.hasLongReply = true
+	handled, err = t.replyLongList(q, r)
+	t.hasLongReply = false
+	if !handled {
+		replyWhole()
+	}
+	return err
 }
 
 // replyLongList answers a command with a listReader, unless its list is short.
@@ -296,6 +317,25 @@ func (t *Tx) gatherSet(members *wire.Gathered, set operand, filter func(*setRead
 		gatherScored(members, part)
 	}
 	return nil
+}
+
+// appendMembers lets the members wait in a file if they have many bytes.
+func appendMembers(r *wire.Reply, members [][]byte) {
+	size := 0
+	for _, member := range members {
+		size += len(member)
+	}
+	if size <= wholeBytes {
+		r.Each(members, r.Bulk)
+		return
+	}
+	gathered := r.Gather()
+	defer gathered.Release()
+	for _, member := range members {
+		gathered.Bulk(member)
+		gathered.Added(1)
+	}
+	r.Elements(gathered)
 }
 
 func gatherScored(members *wire.Gathered, list []scored) {

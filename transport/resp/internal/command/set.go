@@ -79,7 +79,7 @@ func runSets(t *Tx, q Request, r *wire.Reply) error {
 		return t.replace(q.Args[0], q.Name, "sadd", members, len(members), r)
 	}
 	r.Set(len(members))
-	r.Each(members, r.Bulk)
+	appendMembers(r, members)
 	return nil
 }
 
