@@ -24,7 +24,7 @@ type Config struct {
 	Leader     func(group uint64) (node string, leadership context.Context)
 	Serve      func(op.Request, op.Replier) // on this node
 	MaxWaits   int64                        // how many forwarded reads may wait for a change
-	Answers    *budget.Budget               // for the long answers to forwarded reads, see memory.go
+	Answers    *budget.Budget               // for the long answers to forwarded reads, see package answermemory
 }
 
 // Forwarder sends requests to other nodes, and serves those that they send.

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/compat/ability"
 	"github.com/ringraft/ringraft/internal/testkit/bubble"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/shard/internal/answermemory"
 )
 
 // TestLongAnswersForOtherNodesTakeTurns, also those that are larger than the budget.
@@ -44,7 +45,7 @@ func TestLongAnswersForOtherNodesTakeTurns(t *testing.T) {
 			for range calls {
 				send := <-answered
 				synctest.Wait()
-				if got, most := built.Add(int64(-size))+int64(size), max(limit/answerCopies, size); got > int64(most) {
+				if got, most := built.Add(int64(-size))+int64(size), max(limit/answermemory.Copies, size); got > int64(most) {
 					t.Errorf("%d bytes of answers at once, want at most %d", got, most)
 				}
 				send()

@@ -2,6 +2,7 @@ package peercall
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/ringraft/ringraft/op"
 )
@@ -13,6 +14,18 @@ const MaxAnswerBytes = 1 << 20
 func AppendPart(b, part []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(part))), part...)
 }
+
+// AppendResult appends a result as a part. It makes no other copy of a long one.
+func AppendResult(b []byte, res op.Result) []byte {
+	start := len(b)
+	b = res.AppendTo(slices.Grow(b, res.Payload()+resultHeadBytes))
+	var length [binary.MaxVarintLen64]byte
+	n := binary.PutUvarint(length[:], uint64(len(b)-start))
+	return slices.Insert(b, start, length[:n]...)
+}
+
+// resultHeadBytes is room for the length of a part, and for the fields of a usual result beside its payload.
+const resultHeadBytes = 64
 
 // SplitParts returns the parts that AppendPart has written. They share the memory of b.
 func SplitParts(b []byte) (parts [][]byte, err error) {

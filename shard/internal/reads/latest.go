@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
@@ -67,62 +68,58 @@ func (rd *Reader) HandleLatest(ctx context.Context, from peercall.Sender, body [
 	}
 	r := rd.Replicas.Reads(q.group)
 	if r == nil {
-		refused := op.Fail(rd.Leaders.Redirect(rd.Map(), q.group))
-		return peercall.AppendPart(nil, refused.AppendTo(nil)), nil
+		return peercall.AppendResult(nil, op.Fail(rd.Leaders.Redirect(rd.Map(), q.group))), nil
 	}
-	if answers, ok := r.handleFresh(requests); ok {
+	if answers, ok := r.handleFresh(ctx, rd.Answers, requests); ok {
 		return answers, nil
 	}
 	index, err := r.group.Raft.ReadIndexFor(ctx, from.Node, q.term)
 	if err != nil {
-		refused := op.Fail(r.readIndexError(err))
-		return peercall.AppendPart(nil, refused.AppendTo(nil)), nil
+		return peercall.AppendResult(nil, op.Fail(r.readIndexError(err))), nil
 	}
 	latest := op.Result{Index: index, Number: rd.Clock()}
-	b := peercall.AppendPart(nil, latest.AppendTo(nil))
 	if q.applied >= index {
-		return b, nil
+		return peercall.AppendResult(nil, latest), nil
 	}
 	if err := r.group.FSM.Wait(ctx, index); err != nil {
 		return nil, err
 	}
-	for i := 0; i < len(requests) && len(b) < peercall.MaxAnswerBytes; i++ {
-		var answer []byte
-		if len(requests[i]) > 0 {
-			res := r.readFor(requests[i], latest.Number)
-			answer = res.AppendTo(nil)
+	answer := r.newLatestAnswer(ctx, rd.Answers, latest)
+	for i := 0; i < len(requests) && !answer.isFull(); i++ {
+		if len(requests[i]) == 0 {
+			answer.encoded = peercall.AppendPart(answer.encoded, nil)
+		} else {
+			answer.Reply(r.readFor(requests[i], latest.Number, answer))
 		}
-		b = peercall.AppendPart(b, answer)
 	}
-	return b, nil
+	return answer.encoded, nil
 }
 
 // handleFresh answers reads at level Fresh for a neighbour, without asking others. It returns false if that is not possible for all of
 // them.
-func (r *Replica) handleFresh(requests [][]byte) (answers []byte, ok bool) {
-	var latest op.Result
-	answers = peercall.AppendPart(nil, latest.AppendTo(nil))
-	for i := 0; i < len(requests) && len(answers) < peercall.MaxAnswerBytes; i++ {
+func (r *Replica) handleFresh(ctx context.Context, memory *budget.Budget, requests [][]byte) (answers []byte, ok bool) {
+	answer := r.newLatestAnswer(ctx, memory, op.Result{})
+	for i := 0; i < len(requests) && !answer.isFull(); i++ {
 		req, err := r.decodeRead(requests[i])
 		if err != nil || req.Level != op.Fresh {
 			return nil, false
 		}
-		res, here := r.readLeased(req.Op.(op.Read), req.NoTouch, nil)
+		res, here := r.readLeased(req.Op.(op.Read), req.NoTouch, answer)
 		if !here {
 			return nil, false
 		}
-		answers = peercall.AppendPart(answers, res.AppendTo(nil))
+		answer.Reply(res)
 	}
-	return answers, len(requests) > 0
+	return answer.encoded, len(requests) > 0
 }
 
 // readFor answers an encoded request from another node.
-func (r *Replica) readFor(request []byte, now int64) op.Result {
+func (r *Replica) readFor(request []byte, now int64, reply op.Replier) op.Result {
 	req, err := r.decodeRead(request)
 	if err != nil {
 		return op.Fail(err)
 	}
-	return r.readLatest(req, now, nil)
+	return r.readLatest(req, now, reply)
 }
 
 // decodeRead decodes a request from another node, which must be a read of this group.
