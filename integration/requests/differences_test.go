@@ -31,6 +31,11 @@ func differsByDesign(d description, oracle redis.Reply) bool {
 	return false
 }
 
+// leavesBacklog reports whether a consumer gets fewer entries than from Redis. Its next reads then have the rest.
+func leavesBacklog(d description, oracle redis.Reply) bool {
+	return d.name == "xreadgroup" && differsByDesign(d, oracle)
+}
+
 // lacksAPrerequisite reports whether the features of the cluster rule the sample out.
 func (tr trial) lacksAPrerequisite() bool {
 	needsDisk := tr.sample.uses("waitaof save")                                  // reference/sentinel.md, and "What differs from Redis"

@@ -15,8 +15,13 @@ func (tr trial) checkReplies(commands []command, got, want []redis.Reply) error 
 	if len(got) != len(want) {
 		return fmt.Errorf("got %d replies, want %d: %s", len(got), len(want), excerpt(got))
 	}
+	hasBacklog := false
 	for i := range want {
 		d := tr.commandTable.describe(commands[i])
+		if hasBacklog && d.name == "xreadgroup" && !isError(got[i]) {
+			continue
+		}
+		hasBacklog = hasBacklog || leavesBacklog(d, want[i])
 		ours := tr.essence(d, got[i], want[i])
 		theirs := tr.essence(d, want[i], want[i])
 		if ours != theirs {
