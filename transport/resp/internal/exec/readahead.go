@@ -8,8 +8,8 @@ import (
 	"github.com/ringraft/ringraft/op"
 )
 
-// A node without a replica needs a round trip for each page of a collection. A run that has fetched many pages probably needs most of
-// them. So it fetches blocks of neighbouring numbers, which grow with the number of its round trips.
+// A node without a replica needs a round trip for each page of a collection. A run that has fetched many pages of one collection probably
+// needs most of them. So it fetches blocks of neighbouring numbers, which grow with its round trips for that collection.
 
 const (
 	tripsPerPage  = 8 // a block has about one page for this many earlier round trips
@@ -23,7 +23,7 @@ var errLongPage = op.Unavailable("a page of the collection fits into no message"
 type readAhead struct {
 	pages map[pageName][]byte
 	bytes int
-	trips int
+	trips map[string]int // by the key of the collection
 }
 
 type pageName struct {
@@ -31,13 +31,22 @@ type pageName struct {
 	version uint64 // of its collection
 }
 
-// block returns the pages to fetch for a number.
-func (r *readAhead) block(number uint64) (first, count uint64) {
+// block returns the pages to fetch for a number of the collection at key.
+func (r *readAhead) block(key []byte, number uint64) (first, count uint64) {
 	count = 1
 	if r.bytes < maxAheadBytes {
-		count = min(uint64(1)<<bits.Len(uint(r.trips/tripsPerPage/2)), maxBlockPages)
+		count = min(uint64(1)<<bits.Len(uint(r.trips[string(key)]/tripsPerPage/2)), maxBlockPages)
 	}
 	return number - number%count, count
+}
+
+func (r *readAhead) noteTrip(key []byte) { r.setTrips(key, r.trips[string(key)]+1) }
+
+func (r *readAhead) setTrips(key []byte, trips int) {
+	if r.trips == nil {
+		r.trips = map[string]int{}
+	}
+	r.trips[string(key)] = trips
 }
 
 func (r *readAhead) put(name pageName, page []byte) {
@@ -71,7 +80,7 @@ func (s *source) remotePage(ctx context.Context, key []byte, root op.Record, num
 
 // fetchBlock fetches the pages around a number. If they do not fit into a message, it only makes the next block smaller.
 func (s *source) fetchBlock(ctx context.Context, key []byte, root op.Record, number uint64) *op.Error {
-	first, count := s.ahead.block(number)
+	first, count := s.ahead.block(key, number)
 	txn := op.Txn{Compares: []op.Compare{{Key: key, Cond: HasVersion(root.Version)}}}
 	for i := range count {
 		txn.Then = append(txn.Then, op.Get{Key: s.groups.Hash.PageKey(key, root, first+i)})
@@ -79,7 +88,7 @@ func (s *source) fetchBlock(ctx context.Context, key []byte, root op.Record, num
 	res := s.ask(ctx, txn)
 	switch {
 	case res.Err.Is(op.ErrRefused) && count > 1:
-		s.ahead.trips = int(count) * tripsPerPage / 4
+		s.ahead.setTrips(key, int(count)*tripsPerPage/4)
 		return nil
 	case res.Err.Is(op.ErrRefused) && res.Err.Field == "txn" && compat.At(s.groups.FeatureLevel).Transfers:
 		return errLongPage
@@ -88,7 +97,7 @@ func (s *source) fetchBlock(ctx context.Context, key []byte, root op.Record, num
 	case res.Unmet, len(res.Results) != len(txn.Then):
 		return errChanged
 	}
-	s.ahead.trips++
+	s.ahead.noteTrip(key)
 	for i := range count {
 		s.ahead.put(pageName{string(s.groups.Hash.PageKey(key, root, first+i)), root.Version}, res.Results[i].Value)
 	}
