@@ -36,6 +36,16 @@ func leavesBacklog(d description, oracle redis.Reply) bool {
 	return d.name == "xreadgroup" && differsByDesign(d, oracle)
 }
 
+// withoutCachedCount takes the reply to a GET, and leaves out the count in the head of a HyperLogLog. See reference/redis-commands.md,
+// "Data types".
+func withoutCachedCount(reply string) string {
+	length, value, _ := strings.Cut(reply, "\n")
+	if !strings.HasPrefix(value, "HYLL") || len(value) < 16 {
+		return reply
+	}
+	return length + value[:8] + value[16:]
+}
+
 // lacksAPrerequisite reports whether the features of the cluster rule the sample out.
 func (tr trial) lacksAPrerequisite() bool {
 	needsDisk := tr.sample.uses("waitaof save")                                  // reference/sentinel.md, and "What differs from Redis"

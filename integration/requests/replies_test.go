@@ -52,6 +52,8 @@ func (tr trial) essence(d description, reply, oracle redis.Reply) string {
 		return signs(reply)
 	case d.has("nondeterministic_output") || d.isOneOf(unpredictable) || differsByDesign(d, oracle):
 		return reply.Text[:1]
+	case d.name == "get":
+		return withoutCachedCount(reply.Raw())
 	case d.name == "hgetall":
 		return sorted(reply, 2)
 	case d.has("nondeterministic_output_order"):
