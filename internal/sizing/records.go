@@ -7,6 +7,7 @@ type GroupUse struct {
 	Committed int64
 	Evictable int64   // the part of Committed that the policy lets go
 	Pending   int64   // of unfinished writes, which evict nothing by themselves
+	Feed      int64   // the part of RecordUse.Held for its last events, as allocated
 	Own       RuleUse // of the rule that was asked for
 	Removed   Removals
 }
@@ -34,6 +35,7 @@ func (u RecordUse) Total() (total GroupUse) {
 		total.Committed += g.Committed
 		total.Evictable += g.Evictable
 		total.Pending += g.Pending
+		total.Feed += g.Feed
 		total.Own.Bytes += g.Own.Bytes
 		total.Own.Evictable += g.Own.Evictable
 		total.Own.Quota += g.Own.Quota
@@ -45,7 +47,8 @@ func (u RecordUse) Total() (total GroupUse) {
 // because of the allocator's overhead.
 func (s Shares) Spare(u RecordUse) int64 {
 	total := u.Total()
-	return max(s.Records-u.Held, s.Room()-total.Committed-total.Pending)
+	held := u.Held - min(total.Feed, s.Feed) // the feeds have a share of their own
+	return max(s.Records-held, s.Room()-total.Committed-total.Pending)
 }
 
 // MostCommitted returns the logical bytes that groups reach within their limits: all of Records, and their margins.
