@@ -222,3 +222,8 @@ func flatTransaction(c *conn, commands []command) ([]redis.Reply, error) {
 	}
 	return replies, err
 }
+
+// isOnWholeRecord reports whether a native transaction can have the sample only once. See reference/limits.md, "Go and HTTP clients".
+func (s sample) isOnWholeRecord() bool {
+	return !slices.ContainsFunc(s.keys(), isCollection) || operationOf(s.commands[0]).verb != commandVerb && s.mayWrite()
+}

@@ -25,7 +25,7 @@ func (tr trial) datasets(s shape) (datasets []dataset) {
 
 // repeats is how often a request has the sample for the same keys.
 func (tr trial) repeats(s shape) int {
-	isOnce := tr.scene.spread != oneKey || tr.form.single || tr.form.native != nil && !slices.ContainsFunc(tr.sample.keys(), isCollection)
+	isOnce := tr.scene.spread != oneKey || tr.form.single || tr.form.native != nil && tr.sample.isOnWholeRecord()
 	switch {
 	case isOnce:
 		return 1
