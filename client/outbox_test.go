@@ -105,6 +105,22 @@ func TestEachGroupGetsEveryEventInTheOrderOfItsKey(t *testing.T) {
 	mail.wantInOrder(t, keys, changes)
 }
 
+func TestATakeAmongSeveralGroupsReturnsAWholePage(t *testing.T) {
+	t.Parallel()
+	const events = 100
+	_, c := startLocal(t, server.LocalConfig{Groups: 4})
+	orders := c.OutboxAt("orders")
+	for range events {
+		must[string](t)(orders.Emit(t.Context(), "order:1", nil))
+	}
+	for _, want := range []int{events, 0} {
+		batch := must[client.EventBatch](t)(orders.Take(t.Context(), "mail", op.MaxKeys, 0, time.Minute))
+		if len(batch.Events) != want {
+			t.Errorf("a take has %d events, want %d", len(batch.Events), want)
+		}
+	}
+}
+
 func TestOutboxesAreListedOnce(t *testing.T) {
 	t.Parallel()
 	_, c := startLocal(t, server.LocalConfig{Groups: 4})

@@ -63,36 +63,62 @@ func (o Outbox) Take(ctx context.Context, group string, limit int, wait, lease t
 	}
 }
 
-// nextEvents asks all groups of replicas at once, and returns what the first one has.
-func (o Outbox) nextEvents(ctx context.Context, ask op.ReadEvents) (parts []op.EventPart, err error) {
+// nextEvents returns a page of the first group of replicas that has events. It asks all of them for one event only, since it would drop
+// their other pages.
+func (o Outbox) nextEvents(ctx context.Context, ask op.ReadEvents) ([]op.EventPart, error) {
+	probe := ask
+	hasSeveralRuns := int(o.client.caller.Map().Run(0)) < op.Slots-1
+	if hasSeveralRuns && ask.Limit > 1 && ask.Limit <= op.MaxKeys {
+		probe.Limit = 1
+	}
+	first := o.firstEvents(ctx, probe)
+	if len(first.parts) == 0 || probe.Limit == ask.Limit {
+		return first.parts, first.err
+	}
+	page := first.ask
+	page.Limit = ask.Limit
+	page.Wait = 0
+	parts, _, err := o.readEvents(ctx, page)
+	if err == nil && len(parts) == 0 { // another consumer was faster. The claim fails, and the caller asks again
+		return first.parts, nil
+	}
+	return parts, err
+}
+
+// eventsOfRun is the answer of one run of slots.
+type eventsOfRun struct {
+	ask   op.ReadEvents
+	parts []op.EventPart
+	err   error
+}
+
+// firstEvents asks all groups of replicas at once, and returns what the first one has.
+func (o Outbox) firstEvents(ctx context.Context, ask op.ReadEvents) (found eventsOfRun) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	type answer struct {
-		parts []op.EventPart
-		err   error
-	}
-	answers, asked := make(chan answer), 0
+	answers := make(chan eventsOfRun)
+	asked := 0
 	for first, last := range o.client.runs() {
 		asked++
 		go func() {
 			ask := ask
 			ask.First, ask.Last, ask.From = first, last, first
 			parts, _, err := o.readEvents(ctx, ask)
-			answers <- answer{parts, err}
+			answers <- eventsOfRun{ask, parts, err}
 		}()
 	}
 	for range asked {
 		a := <-answers
 		switch {
-		case len(parts) > 0: // the others were called off
+		case len(found.parts) > 0: // the others were called off
 		case len(a.parts) > 0:
-			parts, err = a.parts, nil
+			found = eventsOfRun{ask: a.ask, parts: a.parts}
 			cancel()
-		case err == nil:
-			err = a.err
+		case found.err == nil:
+			found.err = a.err
 		}
 	}
-	return parts, err
+	return found
 }
 
 func (o Outbox) takeBatch(ctx context.Context, group string, read []op.EventPart, lease time.Duration) (b EventBatch, err error) {
