@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ringraft/ringraft/internal/testkit/cluster"
 )
 
 // A writer knows only the Sentinels, and has the options of docs/clients.md. It pushes 0, 1, 2… to the lists NAME:0 to NAME:7 in turn, which
@@ -52,6 +54,7 @@ func whileSilent(t *testing.T, pid int, call func()) {
 		t.Fatal(err)
 	}
 	defer syscall.Kill(pid, syscall.SIGCONT)
+	eventually(t, "the process stands still", func() error { return cluster.CheckStopped(pid) })
 	call()
 }
 

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -91,22 +90,7 @@ func (n *Node) Stop() {
 func (n *Node) Pause() {
 	n.T.Helper()
 	n.Signal(syscall.SIGSTOP)
-	suite.Eventually(n.T, n.ID+" stands still", n.checkStopped)
-}
-
-// checkStopped looks for a stopped thread. The signal goes to one thread, and the others keep serving until that one runs.
-func (n *Node) checkStopped() error {
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", n.Pid()))
-	if len(threads) == 0 { // only Linux lists them
-		return err
-	}
-	for _, path := range threads {
-		status, _ := os.ReadFile(path) // the thread may have ended
-		if strings.Contains(string(status), "State:\tT") {
-			return nil
-		}
-	}
-	return errors.New("it still runs")
+	suite.Eventually(n.T, n.ID+" stands still", func() error { return cluster.CheckStopped(n.Pid()) })
 }
 
 // Resume undoes Pause.
