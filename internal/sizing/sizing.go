@@ -12,6 +12,7 @@ type Shares struct {
 	Feed      int64 // the part of Working for watches
 	LogIndex  int64 // the part of Working for the indexes of the logs
 	LogCache  int64 // the part of Working for the newest log entries
+	Archive   int64 // for its uploads, as far as Working lacks that, see WithArchive
 	Files     int64 // for a data directory in memory, see WithFiles
 	Records   int64 // the rest
 }
@@ -43,6 +44,21 @@ func working(total int64) int64 {
 	ample := max(108*mib+total/16, 156*mib)
 	affordable := max(total/8*3-36*mib, total/5)
 	return min(ample, affordable)
+}
+
+const (
+	// archiveBuffers is what a small node needs for the segments of an archive, their compression and a part of an upload.
+	archiveBuffers = 12 * mib
+	// leastWorking is the share Working of the smallest supported node. A write of 16 MiB needs all of it.
+	leastWorking = 60 * mib
+)
+
+// WithArchive returns the shares of a node that archives. Working has room for that from a total of 288 MiB on.
+func (s Shares) WithArchive() Shares {
+	lacks := max(leastWorking+archiveBuffers-s.Working, 0)
+	s.Archive = min(lacks, archiveBuffers, s.Records/8)
+	s.Records -= s.Archive
+	return s
 }
 
 // ForWitness returns the shares of a node without records. A witness keeps as long a log as a data node, so the indexes get more.

@@ -135,3 +135,13 @@ func TestFilesInMemoryComeOutOfTheShareOfRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyASmallNodeGivesRecordsToItsArchive(t *testing.T) {
+	for total, want := range map[int64]int64{256 * mib: 12 * mib, 272 * mib: 6 * mib, 288 * mib: 0, 8192 * mib: 0} {
+		plain := Divide(total, 0)
+		s := plain.WithArchive()
+		if s.Archive != want || s.Records != plain.Records-want {
+			t.Errorf("%d MiB: %+v; want %d bytes for the archive", total/mib, s, want)
+		}
+	}
+}
