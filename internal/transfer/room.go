@@ -133,7 +133,14 @@ func (d *Demand) CheckWithLoans() error {
 	return d.Check(nil, false)
 }
 
-// on returns the demand on the same cluster with other loans.
+// FitsEmptyCluster is CheckWithLoans with the limits that the cluster has while no value loses memory to rounding.
+func (d *Demand) FitsEmptyCluster() bool {
+	empty := *d.placed
+	empty.Bonus = empty.MostBonus()
+	return d.on(empty.WithLimits()).CheckWithLoans() == nil
+}
+
+// on returns the demand on the same cluster with other limits.
 func (d *Demand) on(placed placement.Map) *Demand {
 	return &Demand{placed: &placed, rules: d.rules, bytes: d.bytes}
 }

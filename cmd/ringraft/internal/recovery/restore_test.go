@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/transfer/backup"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -42,6 +43,24 @@ func TestABackupWithoutRoomIsRefused(t *testing.T) {
 		err := checkCapacity(m, []op.NodeStatus{node}, (&backup.Summary{Slots: slots}).Demand(m))
 		if text := fmt.Sprint(err); tt.want == "" && err != nil || tt.want != "" && (!strings.Contains(text, tt.want) || !errors.Is(err, client.ErrConditionNotMet)) {
 			t.Errorf("case %d: %v, want %q", i, err, tt.want)
+		}
+	}
+}
+
+func TestARestoreNamesTheFlushThatWouldMakeRoom(t *testing.T) {
+	t.Parallel()
+	const room = 1 << 30
+	m, err := placement.New("c", []placement.Node{{ID: "n1", Room: room}}, 1, 1, placement.Settings{MaxBytes: room, Automatic: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.FeatureLevel = uint64(compat.Newest)
+	for size, want := range map[int64]string{room + room/10: "flush them first", room + room/5: "raise --memory"} {
+		slots := make([]int64, op.Slots)
+		slots[0] = size
+		err := checkCapacity(m, nil, (&backup.Summary{Slots: slots}).Demand(m))
+		if !strings.Contains(fmt.Sprint(err), want) || !errors.Is(err, client.ErrConditionNotMet) {
+			t.Errorf("%d bytes: %v, want %q", size, err, want)
 		}
 	}
 }
