@@ -22,6 +22,7 @@ type Client struct {
 	aside  *cacheaside.Cluster // has the near caches
 	loads  *cacheaside.Loads   // see GetOrLoad
 	sums   *sums               // see Counter
+	gate   caller.ReadGate     // see Counted; nil is none
 }
 
 // New asks the endpoints for the cluster map, one after another, and returns a client of that
@@ -79,6 +80,13 @@ func Within(cluster *caller.Caller, seen *caller.Seen, user *access.User) *Clien
 	return newClient(Config{}, cluster, seen, user)
 }
 
+// Counted returns a client within a node whose single reads pass a gate. The fronts count the memory of their answers so.
+func (c *Client) Counted(gate caller.ReadGate) *Client {
+	counted := *c
+	counted.gate = gate
+	return &counted
+}
+
 func newClient(cfg Config, cluster *caller.Caller, seen *caller.Seen, user *access.User) *Client {
 	c := &Client{cfg: cfg, caller: cluster, seen: seen, user: user, sums: new(sums)}
 	c.aside = &cacheaside.Cluster{Caller: cluster, Seen: seen, User: user}
@@ -111,12 +119,20 @@ func (c *Client) do(ctx context.Context, o op.Op, level Level) (op.Result, error
 	if err := level.check(); err != nil {
 		return op.Result{}, err
 	}
-	res := c.caller.Do(ctx, o, c.options(level))
+	res := c.send(ctx, o, c.options(level))
 	c.aside.Sent(o)
 	if res.Err != nil {
 		return op.Result{}, failure(res.Err)
 	}
 	return res, nil
+}
+
+func (c *Client) send(ctx context.Context, o op.Op, opts caller.Options) op.Result {
+	read, isRead := o.(op.Read)
+	if c.gate != nil && isRead {
+		return c.gate(ctx, read, opts)
+	}
+	return c.caller.Do(ctx, o, opts)
 }
 
 // change does an operation whose result says nothing.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sealed"
 	"github.com/ringraft/ringraft/op"
 )
@@ -46,11 +47,14 @@ func (o Outbox) Take(ctx context.Context, group string, limit int, wait, lease t
 	if err := checkConsumer(o, group, lease); err != nil {
 		return EventBatch{}, err
 	}
+	if limit < 1 || limit > op.MaxKeys {
+		return EventBatch{}, op.Invalid("limit", "is %d; it must lie between 1 and %d", limit, op.MaxKeys)
+	}
 	ends := time.Now().Add(wait)
 	for {
 		left := max(time.Until(ends), 0)
 		parts, err := o.nextEvents(ctx, op.ReadEvents{Group: []byte(group), Limit: limit, Wait: min(left.Milliseconds(), op.MaxWait)})
-		if errors.Is(err, errDivided) {
+		if errors.Is(err, errDivided) || errors.Is(err, errOvertaken) {
 			continue
 		}
 		if err != nil {
@@ -63,24 +67,27 @@ func (o Outbox) Take(ctx context.Context, group string, limit int, wait, lease t
 	}
 }
 
-// nextEvents returns a page of the first group of replicas that has events. It asks all of them for one event only, since it would drop
-// their other pages.
+// errOvertaken means that another consumer has taken the events that a group of replicas had.
+var errOvertaken = errors.New("another consumer was faster")
+
+// nextEvents returns a page of the first group of replicas that has events. It asks all of them for a head only, since it would drop their
+// other answers. So it waits without memory, and reads one page at a time.
 func (o Outbox) nextEvents(ctx context.Context, ask op.ReadEvents) ([]op.EventPart, error) {
 	probe := ask
-	hasSeveralRuns := int(o.client.caller.Map().Run(0)) < op.Slots-1
-	if hasSeveralRuns && ask.Limit > 1 && ask.Limit <= op.MaxKeys {
-		probe.Limit = 1
+	probe.Limit = 1
+	if compat.At(o.client.caller.Map().FeatureLevel).Heads {
+		probe.Limit = 0
 	}
 	first := o.firstEvents(ctx, probe)
-	if len(first.parts) == 0 || probe.Limit == ask.Limit {
-		return first.parts, first.err
+	if len(first.parts) == 0 {
+		return nil, first.err
 	}
 	page := first.ask
 	page.Limit = ask.Limit
 	page.Wait = 0
 	parts, _, err := o.readEvents(ctx, page)
-	if err == nil && len(parts) == 0 { // another consumer was faster. The claim fails, and the caller asks again
-		return first.parts, nil
+	if err == nil && len(parts) == 0 {
+		return nil, errOvertaken
 	}
 	return parts, err
 }

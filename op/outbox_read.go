@@ -17,7 +17,7 @@ type ReadEvents struct {
 	First, Last   uint16
 	From          uint16 // the slot to begin with. After Last comes First
 	After         uint64 // without a Group: the number of the last event of that slot that is known
-	Limit         int    // events, 1 to MaxKeys
+	Limit         int    // events, up to MaxKeys. 0 asks for the head of one: it comes without its key and body
 	Wait          int64  // how long the answer may take, in ms
 }
 
@@ -49,8 +49,8 @@ func (o ReadEvents) Check(Limits) *Error {
 		return Invalid("last", "slot %d does not lie between %d and %d", o.Last, o.First, Slots-1)
 	case o.From < o.First || o.From > o.Last:
 		return Invalid("from", "slot %d does not lie between %d and %d", o.From, o.First, o.Last)
-	case o.Limit < 1 || o.Limit > MaxKeys:
-		return Invalid("limit", "is %d; it must lie between 1 and %d", o.Limit, MaxKeys)
+	case o.Limit < 0 || o.Limit > MaxKeys:
+		return Invalid("limit", "is %d; it must lie between 0 and %d", o.Limit, MaxKeys)
 	case len(o.Group) > 0 && o.After != 0:
 		return Invalid("after", "does not belong to a group, which has a cursor")
 	case len(o.Group) > 0:
@@ -82,10 +82,12 @@ type eventPage struct {
 	bytes int
 	parts []byte
 	again int64 // when a part may be free that somebody has taken; 0: there is none
+
+	noMemory *Error // the reader has refused the page, which then only counts its bytes
 }
 
 func (o ReadEvents) Read(v View) Result {
-	page := eventPage{ReadEvents: o, view: v, left: o.Limit}
+	page := eventPage{ReadEvents: o, view: v, left: max(o.Limit, 1)}
 	slots := o.NumSlots()
 	for i := range slots {
 		slot := o.First + uint16((int(o.From-o.First)+i)%slots)
@@ -94,14 +96,34 @@ func (o ReadEvents) Read(v View) Result {
 			after = o.After
 		}
 		if last := page.add(slot, after); page.left == 0 || page.bytes >= eventBytes {
-			return Result{Found: true, Detail: page.parts, Next: words(uint64(slot), last)}
+			return page.unlessRefused(Result{Found: true, Detail: page.parts, Next: words(uint64(slot), last)})
 		}
 	}
 	res := Result{Detail: page.parts}
 	if page.again != 0 {
 		res.TTL = max(page.again-v.Now(), 1)
 	}
+	return page.unlessRefused(res)
+}
+
+func (p *eventPage) unlessRefused(res Result) Result {
+	if p.noMemory != nil {
+		return Fail(p.noMemory)
+	}
 	return res
+}
+
+// loadEvent counts the bytes of an event, and returns what the page gets of it.
+func (p *eventPage) loadEvent(head Record) OutboxEvent {
+	if p.Limit == 0 {
+		return OutboxEvent{Time: decodeEvent(head.Value).Time}
+	}
+	p.bytes += len(head.Value)
+	p.noMemory = cmp.Or(reserveAnswer(p.view, p.bytes), p.noMemory)
+	if p.noMemory != nil {
+		return OutboxEvent{}
+	}
+	return decodeEvent(head.Value) // events are never compressed
 }
 
 // add adds the events of a slot, and returns the number of the last one.
@@ -126,7 +148,7 @@ func (p *eventPage) add(slot uint16, after uint64) (last uint64) {
 	wallOffset := clockOf(p.view).WallOffset
 	n := 0
 	for number := first; number < part.next && n < most && p.bytes < eventBytes; number++ {
-		rec, found := p.view.Lookup(eventKey(slot, p.Outbox, number))
+		rec, found := headOf(p.view, eventKey(slot, p.Outbox, number))
 		if !found { // a gap in the numbers ends the page
 			break
 		}
@@ -134,10 +156,9 @@ func (p *eventPage) add(slot uint16, after uint64) (last uint64) {
 			p.bytes = eventBytes // this event begins the next page
 			break
 		}
-		e := decodeEvent(rec.Value)
+		e := p.loadEvent(rec)
 		events = appendInt(appendUint(appendArray(events, 4), number), e.Time+wallOffset)
 		events = appendBytes(appendBytes(events, e.Key), e.Body)
-		p.bytes += len(rec.Value)
 		last = number
 		n++
 	}
@@ -155,7 +176,7 @@ func (p *eventPage) add(slot uint16, after uint64) (last uint64) {
 // first.
 func firstEvent(v View, slot uint16, outbox []byte, part outboxPart, from uint64) uint64 {
 	exists := func(number uint64) bool {
-		_, found := v.Lookup(eventKey(slot, outbox, number))
+		_, found := headOf(v, eventKey(slot, outbox, number))
 		return found
 	}
 	for first, end := range part.runs(from) {

@@ -161,7 +161,9 @@ func TestAReadLoadsNothingBeforeItHasTheMemory(t *testing.T) {
 	for i := range 80 {
 		keys = append(keys, pageKey(i))
 	}
-	for _, o := range []op.Read{op.Get{Key: []byte("long")}, op.GetRange{Key: []byte("long"), End: -1}, op.MGet{Keys: keys}} {
+	do(t, f, 1, emit("order", long, 60_000))
+	events := op.ReadEvents{Outbox: orders, Last: op.Slots - 1, Limit: 1}
+	for _, o := range []op.Read{op.Get{Key: []byte("long")}, op.GetRange{Key: []byte("long"), End: -1}, op.MGet{Keys: keys}, events} {
 		reader := new(stingyReader)
 		var res op.Result
 		allocated := allocs.By(func() { res, _ = f.ReadAt(0, o, Reading{Clock: 1, Reader: reader}) })

@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -137,4 +138,16 @@ func TestAGroupReadsEachEventInOrder(t *testing.T) {
 			},
 		})
 	})
+}
+
+func TestTheHeadOfAnEventHasNoBody(t *testing.T) {
+	t.Parallel()
+	f := limitedAt(compat.Newest, op.DefaultMaxBytes)
+	do(t, f, 1, emit("order", make([]byte, 1<<20), 60_000))
+	do(t, f, 1, emit("order", []byte("second"), 60_000))
+	res, _ := f.ReadAt(0, op.ReadEvents{Outbox: orders, Group: []byte("mail"), Last: op.Slots - 1}, Reading{Clock: 1, Reader: new(stingyReader)})
+	parts, err := op.DecodeEventParts(res.Detail)
+	if err != nil || len(parts) != 1 || len(parts[0].Events) != 1 || len(res.Detail) > 64 {
+		t.Errorf("got %d parts in %d bytes, with %v and %v; want one short event", len(parts), len(res.Detail), res.Err, err)
+	}
 }

@@ -87,6 +87,9 @@ type Options struct {
 	patient  bool // the call continues while its group has no majority
 }
 
+// ReadGate is [Caller.Do] for the reads of a request whose memory a front counts. Several may run at once.
+type ReadGate func(ctx context.Context, o op.Read, opts Options) op.Result
+
 // At returns the options for a read at another level.
 func (o Options) At(level op.Level) Options {
 	o.Level = level

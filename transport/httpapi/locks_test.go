@@ -12,9 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/access"
+	api "github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/sealed"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // grant returns the token in an answer.
@@ -387,6 +390,24 @@ func TestOutboxes(t *testing.T) {
 		}
 	}
 	c.send("PUT", "/-/outboxes/orders", `{"receipt":"x"}`).wantProblem(t, 422, "invalid")
+}
+
+// TestEventsAreNotTakenWithoutTheMemoryToSendThem, so the next consumer need not wait for a lease.
+func TestEventsAreNotTakenWithoutTheMemoryToSendThem(t *testing.T) {
+	t.Parallel()
+	f := startFront(t, Config{Memory: budget.New(1 << 20)})
+	orders := api.Within(f.server.cfg.Cluster, new(caller.Seen), access.System).OutboxAt("orders")
+	if _, err := orders.Emit(t.Context(), "order:7", make([]byte, 1<<20)); err != nil {
+		t.Fatal(err)
+	}
+	r := f.send("POST", "/-/outboxes/orders", `{"group":"mail","lease":"1m"}`)
+	if r.status != 503 || !strings.Contains(r.body, "the limit is 1048576") {
+		t.Errorf("got %d %.200s; want a refusal that names the limit", r.status, r.body)
+	}
+	taken, err := orders.Take(t.Context(), "mail", 1, 0, time.Minute)
+	if len(taken.Events) != 1 {
+		t.Errorf("another consumer gets %d events, with %v", len(taken.Events), err)
+	}
 }
 
 func TestStreamWithWaitHasTheFirstChange(t *testing.T) {

@@ -1,13 +1,17 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
+	"sync"
 	"unicode/utf8"
 
+	api "github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/collection"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // The memory of a request counts for its client: headers and bodies while they arrive, decoded
@@ -49,31 +53,55 @@ func (c *call) holdAnswer(size int) {
 // answerCopies is how often a large result is in memory: once as it is, and twice in the encoder.
 const answerCopies = 3
 
-// read executes a read at the call's level. The memory for a large answer is reserved first. If
-// there is too little, the call waits, and reads again.
+// read executes a read at the call's level, and counts its result.
 func (c *call) read(o op.Read) op.Result {
+	return c.holdResult(c.readReserved(c.ctx, o, c.reads))
+}
+
+// readReserved reserves the memory for a large answer first. If there is too little, it waits, and reads again.
+func (c *call) readReserved(ctx context.Context, o op.Read, opts caller.Options) op.Result {
 	account := c.client.account
 	account.SetPurpose(budget.Computing)
 	size := 0
 	lacks := false
-	opts := c.reads
-	opts.Hold = func(n int) bool {
+	trying := opts
+	trying.Hold = func(n int) bool {
 		size += n
 		lacks = lacks || size > budget.Allowance && !account.TryReserve(answerCopies*size)
 		return !lacks
 	}
-	res := c.server.cfg.Cluster.Do(c.ctx, o, opts)
-	if lacks {
-		err := account.Await(answerCopies * size)
-		if budget.IsFinal(err) { // the answer may not be JSON
-			err = account.Await(min(size, op.MaxPayload))
-		}
-		if err != nil {
-			return op.Fail(op.Unavailable("%v", err))
-		}
-		res = c.server.cfg.Cluster.Do(c.ctx, o, c.reads)
+	res := c.server.cfg.Cluster.Do(ctx, o, trying)
+	if !lacks {
+		return res
 	}
-	return c.holdResult(res)
+	err := account.Await(answerCopies * size)
+	if budget.IsFinal(err) { // the answer may not be JSON
+		err = account.Await(min(size, op.MaxPayload))
+	}
+	if err != nil {
+		return op.Fail(op.Unavailable("%v", err))
+	}
+	return c.server.cfg.Cluster.Do(ctx, o, opts)
+}
+
+// countedCluster is cluster for a call whose reads can return long values. These run one at a time.
+func (c *call) countedCluster() *api.Client {
+	var turn sync.Mutex
+	return c.cluster().Counted(func(ctx context.Context, o op.Read, opts caller.Options) op.Result {
+		if isShortRead(o) {
+			c.client.account.EndRequest() // the call has dropped its earlier answers, and may wait for long
+			return c.server.cfg.Cluster.Do(ctx, o, opts)
+		}
+		turn.Lock()
+		defer turn.Unlock()
+		return c.readReserved(ctx, o, opts)
+	})
+}
+
+// isShortRead reports whether a read only looks for something to fetch.
+func isShortRead(o op.Read) bool {
+	events, readsEvents := o.(op.ReadEvents)
+	return op.PatienceOf(o) > 0 || readsEvents && events.Limit == 0
 }
 
 // holdResult counts the memory of a read's result.

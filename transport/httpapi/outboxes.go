@@ -44,7 +44,7 @@ func (c *call) takeEvents(doc takeEventsDocument) (answer, *problem) {
 		return answer{}, p
 	}
 	defer cancel()
-	taken, err := c.cluster().OutboxAt(string(c.key)).Take(ctx, doc.Group, valueOr(doc.Limit, defaultPage), wait, lease)
+	taken, err := c.countedCluster().OutboxAt(string(c.key)).Take(ctx, doc.Group, valueOr(doc.Limit, defaultPage), wait, lease)
 	if errors.Is(err, api.ErrUnknownOutcome) { // if this request has got events, they come again after the lease
 		err = op.Unavailable("no answer came in time; ask again")
 	}

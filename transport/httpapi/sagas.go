@@ -65,7 +65,7 @@ func (c *call) holdSaga(s saga.Running) bool {
 }
 
 func (c *call) showSaga() (answer, *problem) {
-	s, err := saga.Find(c.ctx, c.cluster(), string(c.key), c.query.Get("id"))
+	s, err := saga.Find(c.ctx, c.countedCluster(), string(c.key), c.query.Get("id"))
 	if err != nil {
 		return answer{}, sagaTrouble(err)
 	}
