@@ -12,11 +12,11 @@ import (
 // A lease begins before a majority confirms the leader that gives it. So a new leader asks a majority
 // when they last confirmed an older leader, and knows when the last older lease ends.
 //
-// The older leader itself may have no lease: because nobody has read there, or because its process has
-// ended. The voters see the latter by its quiet connections.
+// The older leader itself may have no lease: because nobody has read there, or because it has stopped in
+// good order. It tells the voters of the latter on its quiet connections.
 
 // inheritPause is the pause before a new leader asks again. The voters may not have seen yet that the
-// old leader's process has ended.
+// old leader has said farewell.
 const inheritPause = 2 * time.Millisecond
 
 // confirmations remember when this replica has confirmed a leader. They know the last two terms that it
@@ -225,8 +225,7 @@ func (h *Host) Confirmed(group, term uint64) (age time.Duration, free string, ok
 	return time.Since(at), free, true
 }
 
-// Farewell notes that a node has ended its quiet connection to this one. So it has dropped its leases
-// before, or its process has ended.
+// Farewell notes that a node has said farewell on its quiet connection to this one. So it has dropped its leases before.
 func (h *Host) Farewell(node string, quiet uint64) {
 	for _, r := range h.replicas.all() {
 		r.holders.farewell(node, quiet)

@@ -58,7 +58,7 @@ type Config struct {
 	Departed func(node string, gone bool)
 
 	// Leaving is called before this node closes a quiet connection. Farewell is called when a node has
-	// closed one, or has ended. So it has returned from its Leaving, or does nothing any more. See
+	// said on one that it has returned from its Leaving. See
 	// [Network.Quiet]. Both must not block, and must not call the Network. nil ignores them.
 	Leaving  func()
 	Farewell func(node string, quiet uint64)

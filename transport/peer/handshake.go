@@ -132,7 +132,7 @@ func (n *Network) greet(s *stream, node string, p purpose) error {
 		}
 		s.admit()
 	}
-	if p != forFarewell { // the end of a quiet connection has a meaning, and it ends with the others
+	if p != forFarewell { // a quiet connection ends with the others, after its farewell
 		s.endWithCertificate()
 	}
 	return err

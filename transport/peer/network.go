@@ -351,6 +351,9 @@ func (n *Network) dropAll() {
 	n.mu.Unlock()
 	n.cfg.Leaving()
 	for c := range conns {
+		if s, isStream := c.(*stream); isStream {
+			s.sayFarewell()
+		}
 		_ = c.Close() // its owner sees the end and drops it
 	}
 }

@@ -250,9 +250,8 @@ func TestRevokedNodeIsCutOff(t *testing.T) {
 	})
 }
 
-// TestSecuredProcessEndSaysFarewell: with TLS, too, a node sees the end of a process on the quiet connection. This is TCP,
-// which ends in another way if anything on the connection was never read.
-func TestSecuredProcessEndSaysFarewell(t *testing.T) {
+// TestASecuredNodeSaysFarewell over TCP, which can lose the last bytes if anything on the connection was never read.
+func TestASecuredNodeSaysFarewell(t *testing.T) {
 	t.Parallel()
 	w, ours := newTown(), issuer.New(t)
 	farewells := make(chan string, 8)

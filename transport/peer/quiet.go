@@ -2,16 +2,19 @@ package peer
 
 import (
 	"context"
-	"errors"
 	"io"
 	"time"
 )
 
-// A quiet connection says goodbye for a process. Nobody writes on it after the handshake. So if the
-// process that has opened it ends, in whatever way, the kernel closes the connection in good order,
-// and the other node reads its end. A living process calls Config.Leaving before it closes one, and
-// never reads from it. A reset, a timeout and a refused connection can have other reasons. They say
-// nothing.
+// A quiet connection carries one message: the farewell of the node that has opened it. That node calls Config.Leaving first, and closes
+// the connection afterwards. The end of a connection alone says nothing, because a proxy can close it while the node still runs.
+
+const (
+	// farewellByte is that message.
+	farewellByte = 'F'
+	// farewellTimeout bounds its write. Nothing else is in the socket's buffer.
+	farewellTimeout = 100 * time.Millisecond
+)
 
 // quietVersion is the first version of the protocol that has these connections.
 const quietVersion = 4
@@ -35,6 +38,7 @@ func (l *link) holdQuiet(ctx context.Context) {
 		n.log.Debug("no quiet connection to peer", "peer", l.node, "err", err)
 		return
 	}
+	s.ownQuiet.Store(true)
 	n.mu.Lock()
 	if _, open := n.conns[s]; open {
 		l.quiet = s.number
@@ -47,10 +51,20 @@ func (l *link) holdQuiet(ctx context.Context) {
 	}
 	n.mu.Unlock()
 	n.cfg.Leaving()
+	s.sayFarewell()
 	n.drop(s)
 }
 
-// awaitFarewell waits for the end of a quiet connection that a member has opened. Each member has one:
+// sayFarewell does nothing unless this node has opened the stream as a quiet connection. Config.Leaving must have returned.
+func (s *stream) sayFarewell() {
+	if !s.ownQuiet.Load() {
+		return
+	}
+	_ = s.SetWriteDeadline(time.Now().Add(farewellTimeout))
+	_, _ = s.Conn.Write([]byte{farewellByte}) // without it, the other node waits until the leases end
+}
+
+// awaitFarewell waits for the farewell on a quiet connection that a member has opened. Each member has one:
 // a new one takes the place of one whose end was lost.
 func (n *Network) awaitFarewell(s *stream, from From) error {
 	n.mu.Lock()
@@ -70,9 +84,13 @@ func (n *Network) awaitFarewell(s *stream, from From) error {
 	if err := s.SetReadDeadline(time.Time{}); err != nil {
 		return err
 	}
-	_, err := s.Conn.Read(make([]byte, 1))
-	if errors.Is(err, io.EOF) {
+	var message [1]byte
+	_, err := io.ReadFull(s.Conn, message[:])
+	if err != nil {
+		return err
+	}
+	if message[0] == farewellByte {
 		n.cfg.Farewell(from.Node, s.number)
 	}
-	return err
+	return io.EOF
 }

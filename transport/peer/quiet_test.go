@@ -37,9 +37,34 @@ func (f *farewells) want(t *testing.T, want ...string) {
 	f.told = nil
 }
 
-// TestAFarewellIsTheOrderlyEndOfAQuietConnection: a node that closes is told to leave, and then the other
+// TestAClosedQuietConnectionIsNoFarewell: a proxy can close it in good order, while its node still uses its leases.
+func TestAClosedQuietConnectionIsNoFarewell(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		w, f := newFabricTown(), new(farewells)
+		w.node(t, Config{Self: in("a"), Farewell: func(node string, _ uint64) { f.note(node) }})
+		b := w.node(t, Config{Self: in("b")})
+		_, _ = b.Call(t.Context(), "a", nil) // connects them
+		time.Sleep(time.Second)
+		closed := 0
+		b.mu.RLock()
+		for c := range b.conns {
+			if s, isStream := c.(*stream); isStream && s.ownQuiet.Load() {
+				_ = s.Conn.Close()
+				closed++
+			}
+		}
+		b.mu.RUnlock()
+		if closed != 1 {
+			t.Fatalf("%d quiet connections were open, want 1", closed)
+		}
+		f.want(t)
+	})
+}
+
+// TestANodeThatClosesSaysFarewell: a node that closes is told to leave, and then the other
 // one of the farewell. A connection that breaks says nothing to the other one.
-func TestAFarewellIsTheOrderlyEndOfAQuietConnection(t *testing.T) {
+func TestANodeThatClosesSaysFarewell(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		w, f := newFabricTown(), new(farewells)

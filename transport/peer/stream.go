@@ -35,6 +35,7 @@ type stream struct {
 	heard    atomic.Int64    // ns after opened at which something last arrived
 	expired  atomic.Int32    // waits of Read since then
 	wrote    atomic.Bool     // since outbound.ping last looked
+	ownQuiet atomic.Bool     // this node has opened it as a quiet connection
 	life     context.Context // ends at Close
 	end      context.CancelFunc
 }

@@ -53,9 +53,8 @@
 //
 // # Quiet connections
 //
-// The end of a connection can be a farewell. Then a dead process costs no wait. Two nodes that share a
-// group keep a connection for this, on which nobody writes after the greeting. If a process dies, the
-// kernel closes the connection in good order.
+// A node that stops in good order costs no wait. Two nodes that share a group keep a connection for this,
+// which carries only a last byte after the greeting. Below, the end of a connection means that byte.
 //
 //  1. A living process that closes the connection first drops its leases, and its questions without
 //     an answer. It never reads from that connection again. So the other side may close its end
@@ -68,7 +67,7 @@
 //  4. A voter that answers a new leader says of each older leader whether the connection has ended
 //     since. If so, the confirmation does not count for the leases of that older leader. It still
 //     counts for the leases of all others.
-//  5. A reset, a timeout and a refused connection end nothing.
+//  5. A close without the byte, a reset, a timeout and a refused connection end nothing.
 //
 // So a successor waits neither for the dead leader, nor for the end of the leases that the dead leader
 // gave: these holders live, and acknowledge the successor's entries.

@@ -3,9 +3,8 @@ package freshmodel
 // farewell is a message by which a replica says that it has dropped its leases. There are two kinds:
 //
 //   - A replica returns its lease, because the leader has asked for it.
-//   - The replica's end of a quiet connection is closed in good order. Nobody writes on that
-//     connection. So this happens if the process closes it, which drops the leases first, or if the
-//     process has died.
+//   - The replica ends a quiet connection with its last byte, and drops the leases first. The model
+//     also allows this at a crash, which covers a process that dies just after it.
 //
 // A replica that uses a lease afterwards has asked for it over a newer connection, or later. So the
 // message is out of date from then on.
