@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,7 +12,8 @@ import (
 )
 
 // ErrNotFound says that a row does not exist. A loader returns it, or an error that wraps it, and then Get does.
-var ErrNotFound = client.ErrNotFound
+// It is not [client.ErrNotFound]: a loader that misses another key has failed.
+var ErrNotFound = errors.New("the row does not exist")
 
 // PanicError has the value and the stack of a loader's panic. The caller that gave the loader panics with it. Callers that waited for the
 // same load get it as an error, and a refresh passes it to [Config].OnError.

@@ -186,6 +186,19 @@ func TestNotFoundIsCachedOnlyWithItsTTL(t *testing.T) {
 	}
 }
 
+func TestALoadersMissOfAnotherKeyIsAFailedLoad(t *testing.T) {
+	_, p := start(t, 1)
+	c := newCache[string](t, p, cache.Config{TTL: time.Hour, NotFoundTTL: time.Hour})
+	_, err := c.Get(t.Context(), "price", func(ctx context.Context) (string, error) {
+		_, err := p.Get(ctx, "rate")
+		return "", fmt.Errorf("reading the rate: %w", err)
+	})
+	if !errors.Is(err, client.ErrNotFound) || errors.Is(err, cache.ErrNotFound) {
+		t.Errorf("got %v, want the loader's error", err)
+	}
+	wantGet(t, c, "price", returns("9.99"), "9.99")
+}
+
 func TestALoadersPanicReachesItsCaller(t *testing.T) {
 	_, p := start(t, 1)
 	c := newCache[string](t, p, cache.Config{})
