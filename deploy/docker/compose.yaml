@@ -14,7 +14,7 @@ x-environment: &environment
   RINGRAFT_LEADER_PLACEMENT: together # so cluster clients reach the leader with any hash
   RINGRAFT_HTTP: 0.0.0.0:7431
   RINGRAFT_ADMIN: 0.0.0.0:7441
-  RINGRAFT_HTTP_HOSTS: "*"
+  RINGRAFT_HTTP_HOSTS: "n1,n2,n3" # beside addresses and localhost. Other names would let web pages in
   RINGRAFT_IDLE_IF_REMOVED: "true" # else Docker would restart a removed node again and again
   RINGRAFT_INSECURE: "true"
 services:
