@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/benchmark"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/cmdline"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/jobs"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/keys"
@@ -23,11 +24,11 @@ import (
 )
 
 func main() {
-	args := commandLine(os.Args)
-	if mayWakeLate(args[1:]) {
+	if mayWakeLate(commandLine(os.Args)[1:]) {
 		relaxTimers()
 	}
-	os.Exit(mainCode(args))
+	args := cmdline.HidePasswords(os.Args) // after relaxTimers, which passes them on
+	os.Exit(mainCode(commandLine(args)))
 }
 
 // commandLine adds the command redis-server if the program was started under such a name.

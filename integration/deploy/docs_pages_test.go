@@ -109,6 +109,7 @@ var pageHints = map[string][]hint{
 	},
 	"docs/production.md": {
 		{at: "cert cluster", anew: true, program: startS3, before: []string{"PASSWORD=secret ARCHIVE=s3://bucket/prod"}},
+		{at: ">password"},
 		{at: "server --id n1", before: []string{"cp -r certs/node-* ."}, as: "%s &"},
 		{at: "server --id n2", as: "%s &"},
 		{at: "server --id n3", as: "%s &", until: "RINGRAFT_SECRET=secret " + isHealthy + " --certs certs --user default"},
@@ -152,7 +153,7 @@ var pageHints = map[string][]hint{
 			"ringraft set greeting hello", "lose single",
 		}},
 		{at: "server --id single", before: []string{
-			"cp -r certs/node-* .", "ARCHIVE=s3://bucket/prod PASSWORD=secret RINGRAFT_SECRET=secret RINGRAFT_USER=default RINGRAFT_CERTS=certs",
+			"cp -r certs/node-* . && echo secret >password", "ARCHIVE=s3://bucket/prod RINGRAFT_SECRET=secret RINGRAFT_USER=default RINGRAFT_CERTS=certs",
 		}, as: "%s &", until: "ringraft get greeting"},
 		{at: "server --id n2", as: "%s &"},
 		{at: "server --id n3", as: "%s &"},
