@@ -125,6 +125,22 @@ func TestSecuredConnectionEndsWithItsCertificate(t *testing.T) {
 	})
 }
 
+func TestAClientWithoutACertificateIsClosedWhenThatOfTheServerEnds(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		shared, _ := newTLS(t, 10*time.Minute)
+		shared.Config.ClientAuth = tls.NoClientCert
+		a, b := net.Pipe()
+		client := tls.Client(a, &tls.Config{InsecureSkipVerify: true})
+		defer a.Close()
+		go func() { _, _ = client.Read(make([]byte, 1)) }()
+		start := time.Now()
+		_, err := shared.Server(b).Read(make([]byte, 1))
+		if open := time.Since(start).Round(time.Second); err == nil || open != 10*time.Minute {
+			t.Errorf("the connection ended after %v with %v, want the 10m of the certificate", open, err)
+		}
+	})
+}
+
 func TestSecuredSilentClientIsClosed(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		shared, _ := newTLS(t, time.Hour)
