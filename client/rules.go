@@ -26,7 +26,7 @@ func (c *Client) Rules(ctx context.Context) ([]rule.Status, error) {
 	return op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes), census.Check(m, nodes)
 }
 
-// SetRule adds or replaces the rule for a prefix. It also applies to existing keys. If these exceed the quota, SetRule refuses,
+// SetRule adds or replaces the rule for a prefix. r is the whole rule: it gets no option of a shorter prefix. It also applies to existing keys. If these exceed the quota, SetRule refuses,
 // unless force is set. That check reads all keys of the cluster.
 func (c *Client) SetRule(ctx context.Context, r rule.Rule, force bool) error {
 	m, err := c.Map(ctx)

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/census"
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -136,9 +137,12 @@ func setRule(ctx context.Context, cmd *console.Invocation, args []string) error 
 		return err
 	}
 	m, err := cmd.Client.Map(ctx)
-	if old, known := m.Rule(r.Prefix); known {
-		r = withRuleFlags(cmd, old)
+	old, known := m.Rule(r.Prefix)
+	if !known {
+		old = protectionsOf(m.Rules, r.Prefix)
 	}
+	unprotected := r
+	r = withRuleFlags(cmd, old)
 	if err == nil {
 		err = cmd.Client.SetRule(ctx, r, force)
 	}
@@ -146,6 +150,9 @@ func setRule(ctx context.Context, cmd *console.Invocation, args []string) error 
 		return fmt.Errorf("setting the rule for %s: %w", database.Quote(r.Prefix), err)
 	}
 	cmd.Note("rule for %s: %s", database.Quote(r.Prefix), placement.FormatRule(r))
+	if !known && r != unprotected {
+		cmd.Note("it keeps the protections of the shorter rule that you did not name; --evict default, --no-flush=false and --no-redelivery=false end them")
+	}
 	if cmd.CLI.IsSet("compress") && !r.Compress && m.Settings.Compress {
 		cmd.Note("the setting compress still covers these keys; ringraft cluster config set compress off ends that")
 	}
@@ -153,6 +160,16 @@ func setRule(ctx context.Context, cmd *console.Invocation, args []string) error 
 		cmd.Note("clients cannot select database %d yet; run ringraft cluster config set databases %d", db, database.Count)
 	}
 	return nil
+}
+
+// protectionsOf returns a rule for a prefix that protects its keys as the present rules do. It has no other option.
+func protectionsOf(rules []rule.Rule, prefix string) rule.Rule {
+	i := rulematch.New(rules).Match([]byte(prefix))
+	if i == rulematch.None {
+		return rule.Rule{Prefix: prefix}
+	}
+	shorter := rules[i]
+	return rule.Rule{Prefix: prefix, Evict: shorter.Evict, NoFlush: shorter.NoFlush, NoRedelivery: shorter.NoRedelivery}
 }
 
 func removeRule(ctx context.Context, cmd *console.Invocation, args []string) error {

@@ -72,6 +72,20 @@ func TestRulesThatWouldEvictNeedForce(t *testing.T) {
 	}
 }
 
+func TestALongerRuleKeepsTheProtectionsThatItDoesNotName(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	s.Run(t, strings.Fields("rule set job: --evict never --no-flush --no-redelivery --max-bytes 2MiB")...)
+	for line, want := range map[string]string{
+		"job:a: --compress":                   "noeviction, no flush, no redelivery, compress\nit keeps the protections",
+		"job:b: --evict lru --no-flush=false": "allkeys-lru, no redelivery\nit keeps the protections",
+		"job:c: --evict default":              "the cluster's policy, no flush",
+		"--db 1 job:d: --compress":            "the cluster's policy, compress",
+	} {
+		s.Run(t, strings.Fields("rule set "+line)...).Check(t, console.ExitDone, "", want)
+	}
+}
+
 func TestRulesSurviveSplitsAndRestores(t *testing.T) {
 	t.Parallel()
 	s, other, file := clitest.NewDirectShell(t), clitest.NewShell(t), filepath.Join(t.TempDir(), "backup")
