@@ -1,7 +1,11 @@
 package server
 
 import (
+	"errors"
+
+	"github.com/ringraft/ringraft/internal/replaced"
 	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -16,9 +20,23 @@ func (n *Node) volumeRoom() int64 {
 	return min(sizing.VolumeRoom(disk.DiskSize(), n.cfg.MinFree), placement.MaxCapacity)
 }
 
-// warnOfIgnoredCache is called once the node is ready. A flag must not make a cluster with data of unknown value lose it.
-func (n *Node) warnOfIgnoredCache() {
-	if n.cfg.Cache && !n.shard.Map().Settings.ResetsGroups {
-		n.log.Warn("--cache applies only to a new cluster; make this one a cache with ringraft cluster config set: durability os, and on-data-loss reset")
+// errIsNoCache refuses --cache. A flag must not make a cluster with data of unknown value lose it.
+var errIsNoCache = errors.New("--cache applies only to a new cluster, and this one is no cache; start without the flag, " +
+	"and run ringraft cluster config set for maxmemory-policy allkeys-lru, durability os and on-data-loss reset")
+
+// checkCacheFlag is called once the node is ready. It refuses the flag if that was added since the last start. Otherwise the node has
+// joined with it, or an operator has changed the settings since.
+func (n *Node) checkCacheFlag(last clusterFlags) error {
+	if !n.cfg.Cache {
+		return nil
 	}
+	cluster, err := n.shard.Configure(n.ctx, func(replaced.Cluster) op.Op { return nil })
+	switch {
+	case err != nil, cluster.Map.Settings.ResetsGroups:
+		return err
+	case !last.Cache:
+		return errIsNoCache
+	}
+	n.log.Warn("--cache is not applied: the cluster keeps its own settings")
+	return nil
 }

@@ -22,19 +22,20 @@ import (
 // defaultUser is the user of Redis clients that send only a password.
 const defaultUser = replaced.DefaultUser
 
-// clusterFlags are those five flags, as a node saves them. Zero means that a flag was not given.
+// clusterFlags are those five flags and Cache, as a node saves them. Zero means that a flag was not given.
 type clusterFlags struct {
 	Password  *access.Secret `json:"requirepass,omitempty"`
 	MaxMemory int64          `json:"maxmemory,omitempty"`
 	Policy    string         `json:"maxmemory_policy,omitempty"`
 	Databases int            `json:"databases,omitempty"`
 	Compress  bool           `json:"compress,omitempty"`
+	Cache     bool           `json:"cache,omitempty"`
 	// Since is the number of the cluster's last change when they were applied. The next edit is newer than that change.
 	Since uint64 `json:"since,omitempty"`
 }
 
 func (c *Config) clusterFlags(since uint64) clusterFlags {
-	flags := clusterFlags{MaxMemory: c.MaxMemory, Policy: c.MaxMemoryPolicy, Databases: c.Databases, Compress: c.Compress, Since: since}
+	flags := clusterFlags{MaxMemory: c.MaxMemory, Policy: c.MaxMemoryPolicy, Databases: c.Databases, Compress: c.Compress, Cache: c.Cache, Since: since}
 	if c.RequirePass != "" {
 		flags.Password = new(access.KeepSecret(c.RequirePass))
 	}
@@ -162,13 +163,16 @@ func (n *Node) applyFlags(isNew bool) error {
 			return err
 		}
 	}
-	n.warnOfIgnoredCache()
+	if err := n.checkCacheFlag(*last); err != nil {
+		return err
+	}
 	flags := n.redisFlags(*last, isNew)
 	since, err := n.applyEach(last.Since, flags...)
 	if err != nil {
 		return err
 	}
-	if isNew && since != last.Since || slices.ContainsFunc(flags, func(f clusterFlag) bool { return f.edited }) {
+	edited := n.cfg.Cache != last.Cache || slices.ContainsFunc(flags, func(f clusterFlag) bool { return f.edited })
+	if isNew && since != last.Since || edited {
 		n.rememberFlags(n.cfg.clusterFlags(since))
 	}
 	return nil

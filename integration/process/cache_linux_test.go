@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -112,9 +113,13 @@ func TestAClusterBecomesACacheOnlyAfterAConfirmation(t *testing.T) {
 	c.CommandLine().Want([]byte("job"), "queue", "push", "mails", "job")
 	node := c.Nodes[0]
 	node.Stop()
-	node.Args = append(node.Args, "--cache")
+	plain := node.Args
+	node.Args = append(slices.Clone(plain), "--cache")
 	node.Start()
-	suite.Eventually(t, "the flag is not applied", func() error { return node.LogHas("--cache applies only to a new cluster") })
+	suite.Eventually(t, "the flag is refused", func() error { return node.LogHas("--cache applies only to a new cluster") })
+	node.Kill()
+	node.Args = plain
+	node.Start()
 	wantOutput(c, "has data that is never evicted", "cluster", "config", "set", "on-data-loss", "reset")
 	wantOutput(c, "wait", "cluster", "config", "get", "on-data-loss")
 	c.CommandLine().Want(nil, "cluster", "config", "set", "on-data-loss", "reset", "--yes")

@@ -27,8 +27,11 @@ func (d *Dir) SaveMap(encoded []byte) error {
 }
 
 // LoadMap returns what SaveMap has saved, or nil.
-func (d *Dir) LoadMap() ([]byte, error) {
-	b, err := readBounded(filepath.Join(d.path, mapFile), maxMap)
+func (d *Dir) LoadMap() ([]byte, error) { return ReadMap(d.path) }
+
+// ReadMap is LoadMap for a data directory that is not open.
+func ReadMap(dir string) ([]byte, error) {
+	b, err := readBounded(filepath.Join(dir, mapFile), maxMap)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -37,7 +40,7 @@ func (d *Dir) LoadMap() ([]byte, error) {
 	}
 	n := len(b) - checksumBytes
 	if n < 0 || binary.BigEndian.Uint64(b[n:]) != xxhash.Sum64(b[:n]) {
-		return nil, fmt.Errorf("%s: %w: wrong checksum; on a single node, delete this file, and start with the original flags", filepath.Join(d.path, mapFile), ErrDamaged)
+		return nil, fmt.Errorf("%s: %w: wrong checksum; on a single node, delete this file, and start with the original flags", filepath.Join(dir, mapFile), ErrDamaged)
 	}
 	return b[:n], nil
 }

@@ -136,6 +136,9 @@ func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
 	if err := checkDevData(cluster.data, nodes); err != nil {
 		return nil, err
 	}
+	if err := checkStoredCluster(cmd.CLI, cluster.data); err != nil {
+		return nil, err
+	}
 	var members []string
 	for i := 1; i <= nodes; i++ {
 		id := "n" + strconv.Itoa(i)

@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -22,7 +23,9 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/testkit/proxy"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/shard/storage"
 )
 
 // standIn, as its first argument, makes the test program stand in for a node.
@@ -145,6 +148,39 @@ func TestDevRefusesTheDataOfAnotherCluster(t *testing.T) {
 		}
 	}
 	clitest.Invocation{}.Run(t, "dev", "--nodes", "5", "--data", dir).Check(t, console.ExitUsage, "", "--nodes 3")
+}
+
+func TestDevRefusesFlagsThatItsStoredClusterLacks(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	nodes := []placement.Node{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}
+	for _, n := range nodes {
+		if err := os.Mkdir(filepath.Join(dir, n.ID), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	stored, err := placement.New("c", nodes, 4, 3, placement.Settings{MaxBytes: 1 << 30})
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := storage.Open(filepath.Join(dir, "n1"), storage.Config{Node: "n1"})
+	if err == nil {
+		err = errors.Join(data.SaveMap(op.EncodeDetail(stored)), data.Close())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, flag := range []string{"--cache", "--groups 8", "--replicas 1", "--memory-copies 2", "--slots redis", "--leader-placement together"} {
+		args := strings.Fields(flag)
+		clitest.Invocation{}.Run(t, append([]string{"dev", "--data", dir}, args...)...).Check(t, console.ExitUsage, "", args[0]+" applies only to a new cluster")
+	}
+	running := flock.New(filepath.Join(dir, "lock")) // it ends a start that the flags allow
+	if held, err := running.TryLock(); !held {
+		t.Fatal(err)
+	}
+	defer running.Close()
+	same := "--groups 4 --replicas 3 --memory-copies 3 --slots xxhash --leader-placement spread --resp-port 0"
+	clitest.Invocation{}.Run(t, append([]string{"dev", "--data", dir}, strings.Fields(same)...)...).Check(t, console.ExitFailed, "", "already running")
 }
 
 func TestDevRefusesTheDataOfARunningCluster(t *testing.T) {
