@@ -40,7 +40,7 @@ func parseClaim(args [][]byte) (do[stream], error) {
 		var out nested
 		n := 0
 		for _, id := range ids {
-			if len(out) > answerSize {
+			if s.endsAnswer(out) {
 				break
 			}
 			if s.claim(g, &x, id, k, &out) {

@@ -92,7 +92,7 @@ func (s stream) readAgain(g group, name []byte, after entryID, count int64) {
 	var out nested
 	if next, ok := after.next(); ok {
 		for key := range s.Range(s.pendingFrom('o', x.number, next)) {
-			if len(out) > answerSize || count > 0 && int64(len(again)) == count {
+			if s.endsAnswer(out) || count > 0 && int64(len(again)) == count {
 				break
 			}
 			p, _ := s.pending(g, pendingID(key))

@@ -198,7 +198,7 @@ func TestTrimmingRoughlyKeepsWholeBlocks(t *testing.T) {
 	}
 }
 
-// TestAReaderGetsAnAnswerThatFits has more pending than one answer has room for. What was not answered is not handed on.
+// TestAReaderGetsAnAnswerThatFits is for logs without WholeReplies. What was not answered is not handed on.
 func TestAReaderGetsAnAnswerThatFits(t *testing.T) {
 	t.Parallel()
 	c := tree.New(memory{})

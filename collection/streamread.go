@@ -57,23 +57,35 @@ func parseEntries(reverse bool) parser[stream] {
 				s.Answer = Answer{Shape: Nested}
 				return
 			}
-			pairs, n := s.entriesBetween(first, last, count, reverse)
-			out := make(nested, 0, usualEntry*min(n, 64))
-			out.list(n)
-			for key, fields := range pairs {
-				s.appendEntry(&out, idAt(key[1:]), s.bounded(out, fields))
-				if s.reserved.refused { // the ids are only counted too
-					s.omitted += len(out)
-					out = reuse.Empty(out)
-				}
-			}
-			s.nested(out)
+			s.answerWithEntries(s.entriesBetween(first, last, count, reverse))
 		}, nil
 	}
 }
 
-// answerSize is how many bytes of entries a reader gets at once, but for the last entry. Readers ask again for what follows.
+// answerWithEntries answers with n entries. It only counts those that are too many for an answer, or for its reader.
+func (s stream) answerWithEntries(pairs iter.Seq2[[]byte, []byte], n int) {
+	out := make(nested, 0, usualEntry*min(n, 64))
+	out.list(n)
+	for key, fields := range pairs {
+		s.appendEntry(&out, idAt(key[1:]), s.bounded(out, fields))
+		if s.reserved.refused { // the ids are only counted too
+			s.omitted += len(out)
+			out = reuse.Empty(out)
+		}
+	}
+	s.nested(out)
+}
+
+// answerSize is how many bytes a page has, but for its last element. Its reader asks again for what follows.
 const answerSize = 1 << 20
+
+// endsAnswer reports whether a consumer's answer takes no further entry. With WholeReplies, it is then too large, so nothing is consumed.
+func (s stream) endsAnswer(out nested) bool {
+	if s.WholeReplies {
+		return len(out) > max(maxNested, s.MostBytes)
+	}
+	return len(out) > answerSize
+}
 
 var errNewOfNoGroup = refusal("The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
 
@@ -96,22 +108,35 @@ func parseReadStream(args [][]byte) (do[stream], error) {
 	}
 	return func(s stream) {
 		s.Answer = Answer{Shape: Nested}
-		if from, ok := after.next(); ok && !newest && s.Len() > 0 {
-			if out, n := s.read(from, count, nil); n > 0 {
-				s.nested(out)
-			}
+		from, hasNext := after.next()
+		if !hasNext || newest || s.Len() == 0 {
+			return
+		}
+		pairs, n := s.entriesFromID(from, count)
+		switch {
+		case n == 0:
+		case s.WholeReplies:
+			s.answerWithEntries(pairs, n)
+		default:
+			out, _ := s.read(from, count, nil)
+			s.nested(out)
 		}
 	}, err
 }
 
-// read returns entries from an id on. It tells each of them. A count of 0 is for all.
-func (s stream) read(from entryID, count int64, each func(id entryID)) (out nested, n int) {
+// entriesFromID returns up to count entries. A count of 0 or less is for all.
+func (s stream) entriesFromID(from entryID, count int64) (pairs iter.Seq2[[]byte, []byte], n int) {
 	if count <= 0 {
 		count = -1
 	}
-	pairs, _ := s.entriesBetween(from, lastID, count, false)
+	return s.entriesBetween(from, lastID, count, false)
+}
+
+// read returns entries from an id on. It tells each of them. A count of 0 is for all.
+func (s stream) read(from entryID, count int64, each func(id entryID)) (out nested, n int) {
+	pairs, _ := s.entriesFromID(from, count)
 	for key, fields := range pairs {
-		if len(out) > answerSize {
+		if s.endsAnswer(out) {
 			break
 		}
 		id := idAt(key[1:])

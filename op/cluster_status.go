@@ -164,6 +164,8 @@ type ReplicaStatus struct {
 
 	// EvictedPersistent is the part of Evicted that had no time to live, and no rule with a policy of its own.
 	EvictedPersistent uint64 `codec:"evicted_persistent,omitempty"`
+	// Changes counts the changes of keys and functions that this replica has applied since its start.
+	Changes uint64 `codec:"changes,omitempty"`
 	// Migrating says that the group has the progress of an unfinished import or move from Redis.
 	Migrating bool `codec:"migrating,omitempty"`
 	// Rules is nil in release 1.0.0. See [RuleStatuses].

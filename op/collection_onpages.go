@@ -66,6 +66,7 @@ func (o *Element) AnswerOnPages(w *Workspace, r Records, rec *Record, found bool
 		call.Most = maxElementsOnPages
 	}
 	call.MostBytes = MaxTxnBytes
+	call.WholeReplies = true // only the changed pages reach the log
 	a = &call.Answer
 	*a, changed = verb.Do(call, o.Args)
 	if mayFail := a.Err != nil || len(a.Value)+bytesOf(a.List)+listHeads(a.List) > MaxTxnBytes; mayFail {

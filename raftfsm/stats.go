@@ -28,6 +28,7 @@ type Stats struct {
 	Databases      op.DatabaseCounts // the parts of Keys and Expiring in the first 16 databases, see [FSM.CountKeys]
 
 	EvictedPersistent uint64 // see op.ReplicaStatus
+	Changes           uint64 // see op.ReplicaStatus
 	Migrating         bool   // the same
 	LargestSlot       int64  // see op.ReplicaStatus
 	Kept              int64  // the same
@@ -86,6 +87,7 @@ func (f *FSM) Stats() Stats {
 		Settings:       s.settings,
 
 		EvictedPersistent: s.records.counts.evictedPersistent,
+		Changes:           s.records.counts.changes,
 		LargestSlot:       slices.Max(s.records.slotBytes[:]),
 		Kept:              s.keptBytes(),
 		Lasting:           s.records.hasLasting(),

@@ -25,6 +25,34 @@ func (s *site) inRedis(lines ...string) {
 	p.stop(os.Kill)
 }
 
+func TestTheDumpFollowsTheKeysAtTheIntervalsOfSave(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.start("--save 1 1").ready()
+	for _, key := range []string{"first", "second"} {
+		s.expect("SET " + key + " v => OK")
+		s.eventually("a dump with the key "+key, func() bool {
+			dump, _ := os.ReadFile(s.path("dump.rdb"))
+			return strings.Contains(string(dump), key)
+		})
+	}
+	s.inRedis("MGET first second => [v v]")
+}
+
+func TestConfigSetRefusesProtectionsThatItLacks(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.start("--cache").ready()
+	conn := s.dial("tcp", "127.0.0.1:"+s.port)
+	for name, value := range map[string]string{"appendonly": "yes", "appendfsync": "always", "proto-max-bulk-len": "1mb"} {
+		if _, err := conn.Do("CONFIG", "SET", name, value); !strings.Contains(fmt.Sprint(err), "CONFIG SET failed") {
+			t.Errorf("%s %s: %v, want a refusal", name, value, err)
+		}
+	}
+	s.expect("CONFIG SET proto-max-bulk-len 512mb hz 50 appendonly no => OK", "CONFIG GET hz => 50",
+		"CONFIG SET durability disk => OK", "CONFIG SET appendfsync everysec => OK", "CONFIG GET appendfsync => always")
+}
+
 func TestSaveWritesTheDump(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

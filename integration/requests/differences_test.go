@@ -16,24 +16,13 @@ const (
 	// reference/redis-commands.md: "Scripts" and "What differs from Redis".
 	notInScripts = "rr.lock rr.extend rr.unlock rr.fenced"
 	// reference/redis-commands.md: "Missing commands". COMMAND lists them, but they only return an error.
-	unsupported = "swapdb"
+	// So do SAVE and BGSAVE outside ringraft redis-server.
+	unsupported = "swapdb save bgsave"
 )
 
 // differsByDesign reports whether only the type of a reply is that of Redis.
-func differsByDesign(d description, oracle redis.Reply) bool {
-	if d.isOneOf("memory|usage object|idletime") { // redis.md, "Other commands", and reference/redis-commands.md, "What differs from Redis"
-		return true
-	}
-	if d.isOneOf("xread xreadgroup") { // redis.md, "Other commands": about 1 MiB per stream at most
-		bytes, elements := measure(oracle.Items)
-		return bytes+elements*elementOverhead > mib
-	}
-	return false
-}
-
-// leavesBacklog reports whether a consumer gets fewer entries than from Redis. Its next reads then have the rest.
-func leavesBacklog(d description, oracle redis.Reply) bool {
-	return d.name == "xreadgroup" && differsByDesign(d, oracle)
+func differsByDesign(d description) bool {
+	return d.isOneOf("memory|usage object|idletime") // redis.md, "Other commands", and reference/redis-commands.md, "What differs from Redis"
 }
 
 // withoutCachedCount takes the reply to a GET, and leaves out the count in the head of a HyperLogLog. See reference/redis-commands.md,
@@ -48,7 +37,7 @@ func withoutCachedCount(reply string) string {
 
 // lacksAPrerequisite reports whether the features of the cluster rule the sample out.
 func (tr trial) lacksAPrerequisite() bool {
-	needsDisk := tr.sample.uses("waitaof save")                                  // reference/sentinel.md, and "What differs from Redis"
+	needsDisk := tr.sample.uses("waitaof")                                       // reference/sentinel.md
 	needsDefaultUser := tr.sample.has("@admin") && tr.sample.mentions("default") // reference/settings.md: only --requirepass creates it beside other users
 	return needsDisk && tr.rig.has(cacheMode) || needsDefaultUser && tr.rig.has(tenants)
 }

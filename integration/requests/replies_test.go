@@ -15,13 +15,8 @@ func (tr trial) checkReplies(commands []command, got, want []redis.Reply) error 
 	if len(got) != len(want) {
 		return fmt.Errorf("got %d replies, want %d: %s", len(got), len(want), excerpt(got))
 	}
-	hasBacklog := false
 	for i := range want {
 		d := tr.commandTable.describe(commands[i])
-		if hasBacklog && d.name == "xreadgroup" && !isError(got[i]) {
-			continue
-		}
-		hasBacklog = hasBacklog || leavesBacklog(d, want[i])
 		ours := tr.essence(d, got[i], want[i])
 		theirs := tr.essence(d, want[i], want[i])
 		if ours != theirs {
@@ -50,7 +45,7 @@ func (tr trial) essence(d description, reply, oracle redis.Reply) string {
 		return reply.Raw()
 	case d.isOneOf("ttl pttl httl hpttl"):
 		return signs(reply)
-	case d.has("nondeterministic_output") || d.isOneOf(unpredictable) || differsByDesign(d, oracle):
+	case d.has("nondeterministic_output") || d.isOneOf(unpredictable) || differsByDesign(d):
 		return reply.Text[:1]
 	case d.name == "get":
 		return withoutCachedCount(reply.Raw())

@@ -5,6 +5,7 @@ package startup
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
@@ -43,6 +44,7 @@ type Directives interface {
 	Check(name, value string) (known bool, err error)
 	Set(name, value string) (needless bool)
 	Values() map[string]string
+	Kept() map[string]string
 	Unsaved() []string
 	// MinReplicas is how many other nodes must be reachable for a write.
 	MinReplicas() int
@@ -54,6 +56,7 @@ type NoDirectives struct{}
 func (NoDirectives) Check(_, _ string) (bool, error) { return false, nil }
 func (NoDirectives) Set(_, _ string) bool            { return true }
 func (NoDirectives) Values() map[string]string       { return nil }
+func (NoDirectives) Kept() map[string]string         { return nil }
 func (NoDirectives) Unsaved() []string               { return nil }
 func (NoDirectives) MinReplicas() int                { return 0 }
 
@@ -64,8 +67,16 @@ type Dump interface {
 	// AtStop reports whether a clean stop writes the file, in a cluster of so many nodes. SetAtStop overrides that.
 	AtStop(nodes int) bool
 	SetAtStop(bool)
+	// Points returns when the file is written without a command.
+	Points() []SavePoint
 	// Settings returns its directives, for CONFIG GET.
 	Settings() map[string]string
+}
+
+// SavePoint is a pair of the directive save. A dump is due if the last one is so old, and lacks so many changes.
+type SavePoint struct {
+	Age     time.Duration
+	Changes uint64
 }
 
 // LockedAdmin is an administrator without a password, so nobody can log in with it. A cluster needs an administrator, and Redis does not.

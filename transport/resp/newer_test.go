@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -76,16 +77,13 @@ func TestASearchReadsAllPagesOfACell(t *testing.T) {
 	c.want("GEOSEARCHSTORE to g FROMLONLAT 10 50 BYRADIUS 100 km", ":2500")
 }
 
-func TestSavingSucceedsOnlyIfWritesAreOnDisk(t *testing.T) {
+func TestANodeWithoutADumpReportsNoSave(t *testing.T) {
 	t.Parallel()
 	before := time.Now().Unix()
 	c := connect(t, newTestNode(t))
 	after := time.Now().Unix()
-	c.want("BGSAVE SCHEDULE", "+Background saving started")
-	c.want("SAVE", "+OK")
-	c.want("CONFIG SET durability os", "+OK")
-	c.wantPrefix("SAVE", "-ERR SAVE needs the setting durability disk")
-	c.wantPrefix("BGSAVE", "-ERR BGSAVE needs the setting durability disk")
+	c.wantPrefix("SAVE", "-ERR this node writes no dump")
+	c.wantPrefix("BGSAVE SCHEDULE", "-ERR this node writes no dump")
 	saved, _ := strconv.ParseInt(c.do("LASTSAVE")[1:], 10, 64)
 	if saved < before || saved > after {
 		t.Errorf("LASTSAVE is %d, want the server's start between %d and %d", saved, before, after)
@@ -135,4 +133,37 @@ func TestRulesCanNameTheMissingCommandsOfTheDocs(t *testing.T) {
 	if i := slices.IndexFunc(listed, catalogOf(commandTable()).Has); i >= 0 {
 		t.Errorf("%s is not missing: take it from docs/reference/redis-commands.md and missing.go", listed[i])
 	}
+}
+
+func TestAStreamsReaderGetsAllThatItAsksFor(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	body := strings.Repeat("v", 500_000)
+	add := func(key string, first, last int) {
+		for id := first; id <= last; id++ {
+			c.do(fmt.Sprintf("XADD %s %d f %s", key, id, body))
+		}
+	}
+	want := func(line string, entries int) {
+		t.Helper()
+		if reply := c.do(line); strings.Count(reply, body) != entries {
+			t.Errorf("%s: %d entries, want %d: %.100s", line, strings.Count(reply, body), entries, reply)
+		}
+	}
+	add("a", 1, 20)
+	add("b", 1, 3)
+	c.want("XGROUP CREATE a g 0", "+OK")
+	want("XREAD STREAMS a 0", 20)
+	want("XREAD COUNT 7 STREAMS a 0", 7)
+	want("XREAD BLOCK 1 STREAMS a b 0 0", 23)
+	want("XREADGROUP GROUP g me COUNT 6 STREAMS a >", 6)
+	want("XREADGROUP GROUP g me STREAMS a 0", 6)
+	want("XCLAIM a g you 0 1 2 3 4 5", 5)
+	add("a", 21, 45)
+	want("XREAD STREAMS a 0", 45)
+	want("XREADGROUP GROUP g me BLOCK 1 STREAMS a >", 39) // more than an answer of the log can have
+	want("XREADGROUP GROUP g me STREAMS a 0", 40)
+	want("XREADGROUP GROUP g me STREAMS a >", 0)
+	c.want("SET text v", "+OK")
+	c.wantPrefix("XREAD STREAMS b text 0 0", "-WRONGTYPE")
 }

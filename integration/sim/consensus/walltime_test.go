@@ -18,7 +18,6 @@ import (
 // timedCommands send or show absolute times. SEC and MSEC are in the future, and PAYLOAD is the last dump.
 const timedCommands = `time
 eval return(redis.call('time')) 0
-lastsave
 set k v exat SEC
 pttl k
 getex k pxat MSEC

@@ -73,6 +73,7 @@ type Syslog struct {
 type DataFiles struct {
 	Dump          string
 	SavePoints    string // the numbers of the directives save, or ""
+	HasSave       bool   // there is such a directive
 	AppendOnly    bool
 	AppendDir     string
 	AppendFile    string

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 )
@@ -19,11 +20,12 @@ type Runtime struct {
 
 	mu      sync.Mutex // orders the changes
 	current atomic.Pointer[Config]
+	kept    map[string]string // the values of needless directives; guarded by mu
 }
 
 // NewRuntime returns the directives of a node. Both arguments are nil if it has not started as redis-server.
 func NewRuntime(start *Config, logLevel *slog.LevelVar) *Runtime {
-	r := &Runtime{start: Default(), hasFile: start != nil, logLevel: logLevel}
+	r := &Runtime{start: Default(), hasFile: start != nil, logLevel: logLevel, kept: map[string]string{}}
 	if r.hasFile {
 		r.start = start.clone()
 		r.start.LogLevel = logLevel.Level()
@@ -39,8 +41,19 @@ var (
 	ofFirstLoad = []string{"appendonly", "aof-load-truncated"}
 	// onlyInFiles are unknown to CONFIG SET in Redis too.
 	onlyInFiles = []string{"include", "user", "rename-command", "loadmodule", "sentinel"}
+	// secrets are not read back.
+	secrets = []string{"masterauth", "primaryauth", "tls-client-key-file-pass"}
 
+	errHasNoDump    = errors.New("only ringraft redis-server writes dumps; use --archive, or ringraft snapshot save --every")
+	errLogsKeys     = errors.New("the log has no values, but it can have the names of keys")
+	errTooManyKept  = errors.New("the node keeps the values of " + strconv.Itoa(maxKept) + " such directives at most, with " + strconv.Itoa(maxKeptValue) + " bytes each")
 	errNeedsRestart = errors.New("can't set immutable config; change it in the node's configuration, and restart the node")
+)
+
+// The names of needless directives end in wildcards, so their number needs a bound.
+const (
+	maxKept      = 512
+	maxKeptValue = 4096 // bytes
 )
 
 func (c *Config) clone() *Config {
@@ -57,8 +70,34 @@ func (r *Runtime) Check(name, value string) (known bool, err error) {
 	if !known || slices.Contains(onlyInFiles, name) {
 		return false, nil
 	}
-	_, err = r.changed(name, value)
+	next, err := r.changed(name, value)
+	if next == nil && err == nil {
+		return true, r.checkKept(name, value)
+	}
 	return true, err
+}
+
+// checkKept refuses a needless directive whose value promises a protection, or finds no room.
+func (r *Runtime) checkKept(name, value string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, isKept := r.kept[name]
+	switch {
+	case name == "save" && strings.Trim(value, `"' `) != "":
+		return errHasNoDump
+	case name == "hide-user-data-from-log" && strings.EqualFold(value, "yes"):
+		return errLogsKeys
+	case len(value) > maxKeptValue, !isKept && len(r.kept) >= maxKept:
+		return errTooManyKept
+	}
+	return nil
+}
+
+// Kept returns what CONFIG SET has given the needless directives.
+func (r *Runtime) Kept() map[string]string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.kept)
 }
 
 // Set applies a directive that has passed Check. It reports whether that is needless.
@@ -67,6 +106,9 @@ func (r *Runtime) Set(name, value string) (needless bool) {
 	defer r.mu.Unlock()
 	next, _ := r.changed(name, value)
 	if next == nil {
+		if !slices.Contains(secrets, name) {
+			r.kept[name] = value
+		}
 		return true
 	}
 	r.current.Store(next)
@@ -103,6 +145,9 @@ func (r *Runtime) MinReplicas() int { return r.current.Load().MinReplicas }
 
 // SavePoints returns the numbers of save.
 func (r *Runtime) SavePoints() string { return r.current.Load().Files.SavePoints }
+
+// HasSave reports whether the directive save was given.
+func (r *Runtime) HasSave() bool { return r.current.Load().Files.HasSave }
 
 // Values returns the changeable directives, for CONFIG GET.
 func (r *Runtime) Values() map[string]string {

@@ -3,6 +3,7 @@ package redisconf
 import (
 	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
 )
 
@@ -35,5 +36,26 @@ func TestDirectivesAtRunTime(t *testing.T) {
 	got := fmt.Sprintln(r.SavePoints(), level.Level(), r.MinReplicas(), r.Unsaved())
 	if want := "900 1 300 10 WARN 1 [loglevel min-replicas-to-write save]\n"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestANeedlessDirectiveIsKeptUnlessItProtects(t *testing.T) {
+	r := NewRuntime(nil, nil)
+	for _, refused := range [][2]string{{"save", "900 1"}, {"hide-user-data-from-log", "yes"}, {"hz", strings.Repeat("1", maxKeptValue+1)}} {
+		if _, err := r.Check(refused[0], refused[1]); err == nil {
+			t.Errorf("%s is accepted", refused[0])
+		}
+	}
+	r.Set("hz", "50")
+	r.Set("masterauth", "secret")
+	if got := fmt.Sprint(r.Kept()); got != "map[hz:50]" {
+		t.Errorf("got %s, want only hz", got)
+	}
+	for i := range maxKept {
+		name := fmt.Sprint("lazyfree-", i)
+		if _, err := r.Check(name, "yes"); (err != nil) != (i == maxKept-1) {
+			t.Fatalf("directive %d: %v", i+2, err)
+		}
+		r.Set(name, "yes")
 	}
 }

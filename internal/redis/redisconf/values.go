@@ -203,6 +203,7 @@ func addSavePoints(c *Config, d directive) error {
 		return err
 	}
 	numbers := strings.Fields(strings.Trim(strings.Join(d.args, " "), `"'`)) // no shell may have removed the quotes
+	c.Files.HasSave = true
 	if len(numbers) == 0 {
 		c.Files.SavePoints = ""
 		return nil

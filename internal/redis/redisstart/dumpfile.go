@@ -7,9 +7,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/startup"
 	"github.com/ringraft/ringraft/internal/sys/writeback"
 	"github.com/ringraft/ringraft/internal/transfer/backup"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
@@ -38,6 +41,23 @@ func (d *dumpFile) AtStop(nodes int) bool {
 		return *chosen
 	}
 	return d.cfg.SavePoints() != "" && nodes == 1
+}
+
+// defaultSavePoints are those of a Redis without the directive save.
+const defaultSavePoints = "3600 1 300 100 60 10000"
+
+// Points follows the defaults of Redis only if a dump exists. A job could copy that for ever, but it notices a missing one.
+func (d *dumpFile) Points() (points []startup.SavePoint) {
+	numbers := d.cfg.SavePoints()
+	if _, err := os.Stat(d.path()); err == nil && !d.cfg.HasSave() {
+		numbers = defaultSavePoints
+	}
+	for pair := range slices.Chunk(strings.Fields(numbers), 2) {
+		seconds, _ := strconv.ParseUint(pair[0], 10, 32) // they are digits, and too many become the highest number
+		changes, _ := strconv.ParseUint(pair[1], 10, 64)
+		points = append(points, startup.SavePoint{Age: time.Duration(seconds) * time.Second, Changes: changes})
+	}
+	return points
 }
 
 func (d *dumpFile) Settings() map[string]string {

@@ -37,6 +37,7 @@ type Config struct {
 	Logger   *slog.Logger
 
 	SavePoints func() string // as CONFIG SET has left them
+	HasSave    func() bool   // whether the directive was given, even without numbers
 }
 
 // Steps implements [startup.Steps].

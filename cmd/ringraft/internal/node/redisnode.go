@@ -52,6 +52,7 @@ func (n *redisNode) configure() error {
 	steps, err := redisstart.New(redisstart.Config{
 		Data: n.cfg.Data, Dir: dir, Port: n.port(), Files: n.conf.Files, Users: users, Settings: n.settings(),
 		Alone: n.alone(), Joins: n.joins(), Witness: n.cfg.Witness, Logger: n.cfg.Logger, SavePoints: n.directives.SavePoints,
+		HasSave: n.directives.HasSave,
 	})
 	if err != nil {
 		return err

@@ -40,12 +40,14 @@ func confirmSaved(_ *Client, _ command.Request, r *wire.Reply) error {
 // and those of the cluster.
 func (c *Client) settings() map[string]string {
 	s := c.Server
-	all := map[string]string{
+	all := map[string]string{}
+	maps.Copy(all, s.Directives.Kept()) // first, because the values in effect replace them
+	maps.Copy(all, map[string]string{
 		"appendonly": "yes", "appendfsync": "always", "save": "",
 		"cluster-enabled": c.Mode().inConfig, "requirepass": "",
 		"proto-max-bulk-len": strconv.Itoa(wire.MaxArg),
 		"tcp-keepalive":      strconv.Itoa(int(KeepAliveIdle.Seconds())),
-	}
+	})
 	if s.Dump != nil {
 		maps.Copy(all, s.Dump.Settings())
 	}

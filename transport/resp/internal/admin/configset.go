@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/redis/number"
@@ -84,6 +85,9 @@ func (c *Client) changeOf(name string, value []byte) (change configChange, probl
 	case !known:
 		return nil, ""
 	}
+	if problem := s.missingProtection(name, string(value)); problem != "" {
+		return nil, problem
+	}
 	return func(context.Context) error {
 		needless := s.Directives.Set(name, string(value))
 		if needless {
@@ -91,6 +95,22 @@ func (c *Client) changeOf(name string, value []byte) (change configChange, probl
 		}
 		return nil
 	}, ""
+}
+
+// missingProtection returns why a needless directive would not give the protection that its value asks for, or "".
+func (s *Server) missingProtection(name, value string) (problem string) {
+	asksForDisk := name == "appendonly" && strings.EqualFold(value, "yes") || name == "appendfsync" && !strings.EqualFold(value, "no")
+	if asksForDisk && !s.SavesEachWrite() {
+		return "this cluster does not wait for its disks; use CONFIG SET durability disk"
+	}
+	if name != "proto-max-bulk-len" {
+		return ""
+	}
+	bytes, err := placement.ParseCapacity(value)
+	if err != nil || bytes != wire.MaxArg {
+		return "it is always " + strconv.Itoa(wire.MaxArg) + "; to bound a user's requests, use ringraft user limit --max-memory"
+	}
+	return ""
 }
 
 func (s *Server) setOwn(name string, setting ownSetting, value []byte) error {

@@ -13,27 +13,37 @@ import (
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
-// SAVE, BGSAVE and LASTSAVE. In place of redis-server, they concern its dump. Otherwise they only tell that each write is on disk.
+// SAVE, BGSAVE and LASTSAVE. Only a node in place of redis-server has a dump.
 
-const errSaving = wire.Error("ERR Background save already in progress")
+const (
+	errSaving = wire.Error("ERR Background save already in progress")
+	errNoDump = wire.Error("ERR this node writes no dump; use ringraft snapshot save, or redis-cli --rdb")
+)
 
 // saves is the state of the dump.
 type saves struct {
 	running atomic.Bool
 	failed  atomic.Bool  // the last one
 	last    atomic.Int64 // the end of the last success, in Unix seconds
+	// saved has the changes that the dump has. It is nil until the first success.
+	saved atomic.Pointer[changeCounts]
 }
 
 // beginSave writes the dump in the background. The channel gets the outcome.
 func (s *Server) beginSave() (<-chan error, error) {
+	if s.Dump == nil {
+		return nil, errNoDump
+	}
 	idle := s.saves.running.CompareAndSwap(false, true)
 	if !idle {
 		return nil, errSaving
 	}
 	outcome := make(chan error, 1)
 	s.Background(func(ctx context.Context) {
+		changes := s.countChanges(ctx)
 		err := s.Dump.Write(ctx, client.Within(s.Cluster, new(caller.Seen), access.System))
 		if err == nil {
+			s.saves.saved.Store(&changes)
 			s.saves.last.Store(max(s.Cluster.Now().Unix(), s.lastSaved().Unix()+1)) // programs wait for a change
 		}
 		s.saves.failed.Store(err != nil)
@@ -71,34 +81,20 @@ func (s *Server) SavesEachWrite() bool { return s.Cluster.Map().Settings.Durabil
 
 // Save is SAVE.
 func Save(c *Client, _ command.Request, r *wire.Reply) error {
-	switch {
-	case c.Server.Dump != nil:
-		if err := c.Server.saveDump(); err != nil {
-			return err
-		}
-	case !c.Server.SavesEachWrite():
-		return errNotDurable("SAVE")
+	if err := c.Server.saveDump(); err != nil {
+		return err
 	}
 	r.OK()
 	return nil
 }
 
-// errNotDurable refuses to save at a weaker durability. One sync would promise nothing: after a power cut, such a replica is outdated.
-func errNotDurable(name string) error {
-	return wire.Error("ERR " + name + " needs the setting durability disk. For a copy of the data, use ringraft snapshot save")
-}
-
 // BackgroundSave is BGSAVE. Programs then wait for a later LASTSAVE.
 func BackgroundSave(c *Client, q command.Request, r *wire.Reply) error {
-	switch {
-	case len(q.Args) > 1 || len(q.Args) == 1 && !strings.EqualFold(string(q.Args[0]), "schedule"):
+	if len(q.Args) > 1 || len(q.Args) == 1 && !strings.EqualFold(string(q.Args[0]), "schedule") {
 		return wire.ErrSyntax
-	case c.Server.Dump != nil:
-		if _, err := c.Server.beginSave(); err != nil {
-			return err
-		}
-	case !c.Server.SavesEachWrite():
-		return errNotDurable("BGSAVE")
+	}
+	if _, err := c.Server.beginSave(); err != nil {
+		return err
 	}
 	r.Simple("Background saving started")
 	return nil
@@ -110,13 +106,10 @@ func LastSave(c *Client, _ command.Request, r *wire.Reply) error {
 	return nil
 }
 
-// lastSaved returns when the dump was written. Without a dump, it returns the time up to which all writes are on disk.
+// lastSaved returns when the dump was written.
 func (s *Server) lastSaved() time.Time {
 	if last := s.saves.last.Load(); last != 0 {
 		return time.Unix(last, 0)
-	}
-	if s.Dump == nil && s.SavesEachWrite() {
-		return s.Cluster.Now()
 	}
 	return s.started // as in a Redis that has never saved
 }

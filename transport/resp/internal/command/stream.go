@@ -281,16 +281,9 @@ func opStreams(q Request) (op.Op, Render, error) {
 // streamEntries are those that a client gets of one stream.
 type streamEntries struct{ name, entries []byte }
 
-// streamsBytes is how many bytes of entries a client gets before the other streams have to wait for its next command.
-const streamsBytes = 8 << 20
-
 // Read returns what there is in the streams.
 func (q *StreamsRead) Read(run func(op.Op) op.Result) (all []streamEntries, err error) {
-	size := 0
 	for i, key := range q.Keys {
-		if size > streamsBytes {
-			break
-		}
 		res := run(q.op(i))
 		a, err := res.Elements()
 		if err != nil {
@@ -299,7 +292,6 @@ func (q *StreamsRead) Read(run func(op.Op) op.Result) (all []streamEntries, err 
 		if entries, _, _ := collection.NextPart(a.Value); a.Found && (entries.Number > 0 || !isLast(q.IDs[i])) {
 			name, _ := q.db.Name(key)
 			all = append(all, streamEntries{name, a.Value})
-			size += len(a.Value)
 		}
 	}
 	return all, nil

@@ -91,11 +91,11 @@ func only(q command.StreamsRead, keys [][]byte) command.StreamsRead {
 // readStreams replies with the entries that do finds. Without any, it writes no reply.
 func readStreams(s command.StreamsRead, r *wire.Reply, do func(op.Op) op.Result) (found bool, err error) {
 	all, err := s.Read(do)
-	if len(all) == 0 {
+	if len(all) == 0 || err != nil && s.Group == nil {
 		return false, err
 	}
 	command.WriteStreams(r, all)
-	return true, nil // an error comes again with the next command
+	return true, nil // these entries are consumed. An error comes again with the next command
 }
 
 // readStreamsAndCount is readStreams for XREAD, whose keys are hits or misses.
