@@ -54,11 +54,25 @@ func (s *sandbox) Borrow(lacking int) int {
 	}
 	step := int(s.supervisor.pool.memory+s.supervisor.adopted) / 8
 	bytes := min(lacking+step, s.memoryCredit)
-	lent := host.Lend(bytes)
+	lent := host.Lend(s.loanCost(bytes))
 	if !lent {
 		return 0
 	}
+	s.hasBorrowed = true
 	s.memoryCredit -= bytes
 	s.supervisor.adopted += int64(bytes)
 	return bytes
+}
+
+// garbageShare is the part of a loan that the host counts on top. Lua's objects are small and many, so the collector lags behind them.
+const garbageShare = 3
+
+// loanCost returns what the host counts for a loan. All of a run must stay within the limit of one request. So the first loan includes
+// its memory from the pool, and the answer from which the host has made the last reply.
+func (s *sandbox) loanCost(bytes int) int {
+	cost := bytes + bytes/garbageShare
+	if !s.hasBorrowed {
+		cost += int(s.supervisor.pool.memory) + s.lastReply
+	}
+	return cost
 }
