@@ -83,6 +83,9 @@ func (sc scene) draw(random *rand.Rand, s sample, r room) shape {
 		}
 	}
 	parts := max(1, len(s.keys()))
+	if s.uses("xreadgroup") && sc.huge {
+		parts = 6 // the entries, two indexes of the pending ones, and the kept reply
+	}
 	switch {
 	case sc.spread == oneKey && collections == 0:
 		if s.uses("append") {
@@ -90,7 +93,11 @@ func (sc scene) draw(random *rand.Rand, s sample, r room) shape {
 		}
 		return shape{1, 1, min(sc.drawString(random), r.group*6/10/parts)}
 	case sc.spread == oneKey:
-		return sc.drawCollection(random, r.group/2/parts)
+		copies := 1
+		if slices.Contains(s.keys(), "zset") || slices.Contains(s.keys(), "geo") {
+			copies = 2 // of each member. Beyond its group's share, a fast fill could evict the key
+		}
+		return sc.drawCollection(random, r.group/2/parts, copies)
 	case collections == 0:
 		return sc.drawStrings(random, r.node/3/parts)
 	case sc.spread == keyList && sc.huge:
@@ -106,13 +113,13 @@ func (sc scene) drawString(random *rand.Rand) int {
 	return pick(random, 1000, 12_000, 100_000, mib)
 }
 
-func (sc scene) drawCollection(random *rand.Rand, bytes int) shape {
+func (sc scene) drawCollection(random *rand.Rand, bytes, copies int) shape {
 	if !sc.huge {
 		size := pick(random, 100, 1000)
 		return shape{1, 500 * kib / (size + elementOverhead), size}
 	}
 	size := pick(random, 16, 16, 100, 12_000, min(mib, bytes/200))
-	return shape{1, min(bytes/(size+storedOverhead), suite.OrLong(100_000, 1_000_000)), size}
+	return shape{1, min(bytes/(copies*size+storedOverhead), suite.OrLong(100_000, 1_000_000)), size}
 }
 
 func (sc scene) drawStrings(random *rand.Rand, bytes int) shape {
