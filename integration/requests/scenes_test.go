@@ -86,6 +86,10 @@ func (sc scene) draw(random *rand.Rand, s sample, r room) shape {
 	if s.uses("xreadgroup") && sc.huge {
 		parts = 6 // the entries, two indexes of the pending ones, and the kept reply
 	}
+	copies := 1
+	if sc.huge && (slices.Contains(s.keys(), "zset") || slices.Contains(s.keys(), "geo")) {
+		copies = 2 // each member is stored twice
+	}
 	switch {
 	case sc.spread == oneKey && collections == 0:
 		if s.uses("append") {
@@ -93,17 +97,13 @@ func (sc scene) draw(random *rand.Rand, s sample, r room) shape {
 		}
 		return shape{1, 1, min(sc.drawString(random), r.group*6/10/parts)}
 	case sc.spread == oneKey:
-		copies := 1
-		if slices.Contains(s.keys(), "zset") || slices.Contains(s.keys(), "geo") {
-			copies = 2 // of each member. Beyond its group's share, a fast fill could evict the key
-		}
 		return sc.drawCollection(random, r.group/2/parts, copies)
 	case collections == 0:
 		return sc.drawStrings(random, r.node/3/parts)
 	case sc.spread == keyList && sc.huge:
 		return shape{7, min(r.node/3/parts/7, r.group/8) / (16 + elementOverhead), 16}
 	}
-	return sc.drawCollections(random, r.node/3/parts)
+	return sc.drawCollections(random, r.node/3/parts/copies)
 }
 
 func (sc scene) drawString(random *rand.Rand) int {
