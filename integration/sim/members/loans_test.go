@@ -29,15 +29,19 @@ func newLendingCluster(t *testing.T, policy string) *simcluster.Cluster {
 
 // fillPrefix writes about 16 MB/s, and returns how many writes got OOM.
 func fillPrefix(c *simcluster.Cluster, prefix string, bytes int64) (refused int) {
+	return fillWithValues(c, prefix, bytes, lendingValue)
+}
+
+func fillWithValues(c *simcluster.Cluster, prefix string, bytes, value int64) (refused int) {
 	cl := c.From("n1")
-	for i := range bytes / lendingValue {
-		_, err := cl.Set(c.T.Context(), fmt.Sprint(prefix, i), make([]byte, lendingValue))
+	for i := range bytes / value {
+		_, err := cl.Set(c.T.Context(), fmt.Sprint(prefix, i), make([]byte, value))
 		if errors.Is(err, op.ErrOutOfMemory) {
 			refused++
 		} else if err != nil {
 			c.T.Fatal(err)
 		}
-		time.Sleep(2 * time.Millisecond)
+		time.Sleep(2 * time.Millisecond * time.Duration(value) / lendingValue)
 	}
 	time.Sleep(2 * time.Second)
 	return refused
@@ -66,7 +70,8 @@ func TestSimOneGroupBorrowsWhatOthersLeaveFree(t *testing.T) {
 					if total := totalAt(c, "n2"); refused > 0 || total.Evicted > 0 || total.Limit != lendingRoom {
 						t.Fatalf("one tag: %d writes refused, %d keys evicted, and the limit %d", refused, total.Evicted, total.Limit)
 					}
-					refused = fillPrefix(c, "p", size*3/2)
+					value := size / 1024 // with fewer keys, chance makes the groups' use uneven, and loans follow that
+					refused = fillWithValues(c, "p", size*3/2, value)
 					if held := totalAt(c, "n2").Bytes; held > size+size/16 || held < size-size/16 {
 						t.Errorf("the full groups hold %d bytes, want about %d", held, size)
 					}
@@ -74,7 +79,7 @@ func TestSimOneGroupBorrowsWhatOthersLeaveFree(t *testing.T) {
 						t.Errorf("the lenders refused %d writes", refused)
 					}
 					epoch := c.ClusterMap().Epoch
-					fillPrefix(c, "p more", size/4)
+					fillWithValues(c, "p more", size/4, value)
 					if changes := c.ClusterMap().Epoch - epoch; changes > 0 {
 						t.Errorf("the map of a full cache has changed %d times", changes)
 					}
