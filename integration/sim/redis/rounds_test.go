@@ -290,3 +290,20 @@ func (r roundsCase) try(c *farCluster, conn, waiter *redisconn.Conn) farCost {
 		served.Wait()
 	})
 }
+
+func TestSimSortsOfShortPagedListsShareACommit(t *testing.T) {
+	t.Parallel()
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		const sorts = 20
+		c := newFarCluster(t, 1)
+		c.open()
+		conn := c.fronts.dial(c.sites()[0].node)
+		defer conn.Socket.Close()
+		c.pipeline(conn, "RPUSH paged"+strings.Repeat(" "+strings.Repeat("v", 500), 20))
+		c.rest(conn)
+		cost := c.measure(func() { c.pipeline(conn, "INCR n"+strings.Repeat(" ; SORT paged ALPHA LIMIT 0 1 STORE first", sorts)) })
+		if cost.commits > sorts/4 {
+			t.Errorf("%d SORTs take %v", sorts, cost)
+		}
+	})
+}

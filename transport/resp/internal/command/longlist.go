@@ -20,6 +20,8 @@ const (
 	// longList is from how many elements on a list is read in parts. If its reply is known to be long, fewElements are enough.
 	longList    = 1 << 16
 	fewElements = 2
+	// sharedPart is how many elements a part has at most while its command shares a transaction with others.
+	sharedPart = 256
 	// partBytes is the size at which the parts stop growing.
 	partBytes = 1 << 20
 	// wholeBytes is how many bytes of pages a command reads in one go. Beyond that, it begins again in parts.
@@ -78,12 +80,15 @@ func (t *Tx) replyLongList(q Request, r *wire.Reply) (handled bool, err error) {
 	if res.Err != nil || !t.isLongList(int(res.Number)) {
 		return false, nil
 	}
+	t.Alone()
 	return q.list.read(t, q, int(res.Number), r)
 }
 
 // readPart executes a read of about count elements, and sets count for the next part.
 func (t *Tx) readPart(count *int, key []byte, name string, args ...[]byte) (collection.Answer, error) {
-	t.Alone()
+	if *count > sharedPart {
+		t.Alone()
+	}
 	t.Trim()
 	if t.Context().Err() != nil {
 		return collection.Answer{}, wire.ErrLate
@@ -304,6 +309,7 @@ func (x *combination) gatherUnion(t *Tx, members *wire.Gathered, short, long []o
 
 // gatherSet adds the members of a set that pass a filter.
 func (t *Tx) gatherSet(members *wire.Gathered, set operand, filter func(*setReader, []scored) ([]scored, error)) error {
+	t.Alone()
 	for names, err := range t.scanParts(set.key, "sscan") {
 		if err != nil {
 			return err
