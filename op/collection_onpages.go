@@ -64,9 +64,9 @@ func (o *Element) AnswerOnPages(w *Workspace, r Records, rec *Record, found bool
 		deadline = t.ownDeadline(rec, call)
 	} else {
 		call.Most = maxElementsOnPages
+		call.WholeReplies = true // no replica repeats a read
 	}
 	call.MostBytes = MaxTxnBytes
-	call.WholeReplies = true // only the changed pages reach the log
 	a = &call.Answer
 	*a, changed = verb.Do(call, o.Args)
 	if mayFail := a.Err != nil || len(a.Value)+bytesOf(a.List)+listHeads(a.List) > MaxTxnBytes; mayFail {
