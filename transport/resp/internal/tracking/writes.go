@@ -81,7 +81,7 @@ func (x *Table) Wrote(t *Client, keys [][]byte, written []Read) {
 			continue
 		}
 		w.held = nil
-		told[t] = append(told[t], nameOf(key))
+		told[t] = append(told[t], x.namesOf(key)...)
 		x.forget(t, string(key))
 	}
 	if len(written) > MaxOwnWrites && !t.NoLoop {
@@ -95,7 +95,6 @@ func (x *Table) Wrote(t *Client, keys [][]byte, written []Read) {
 // program may write on one connection of its pool, and read on another.
 func (x *Table) invalidateWritten(writer *Client, change Read, told map[*Client][][]byte) {
 	key := string(change.Key)
-	name := nameOf(change.Key)
 	before := len(told[writer])
 	for _, t := range slices.Clone(x.keepers[key]) {
 		current := change.Version != 0 && t.keys[key].Version >= change.Version
@@ -103,10 +102,12 @@ func (x *Table) invalidateWritten(writer *Client, change Read, told map[*Client]
 			continue
 		}
 		x.forget(t, key)
-		told[t] = append(told[t], name)
+		told[t] = append(told[t], x.namesOf(change.Key)...)
 	}
-	if !writer.NoLoop && writer.listensTo(name) && writer.user.Reads(change.Key) {
-		told[writer] = append(told[writer], name)
+	for _, name := range x.namesOf(change.Key) {
+		if !writer.NoLoop && writer.listensTo(name) && writer.user.Reads(change.Key) {
+			told[writer] = append(told[writer], name)
+		}
 	}
 	w := writer.writes[key]
 	if w == nil {
