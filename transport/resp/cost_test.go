@@ -105,6 +105,8 @@ func TestEachCommandHasACostCase(t *testing.T) {
 		"sync":        true, // it sends all data, and not as a reply
 		"shutdown":    true, // it has no reply
 		"object|freq": true, // it always fails
+		"save":        true, // it writes all data, or fails
+		"bgsave":      true, // the same
 	}
 	for _, c := range readCostCases(t) {
 		words := append(strings.Fields(strings.ToLower(c.command)), "")
