@@ -115,9 +115,7 @@ func TestAClusterBecomesACacheOnlyAfterAConfirmation(t *testing.T) {
 	node.Stop()
 	plain := node.Args
 	node.Args = append(slices.Clone(plain), "--cache")
-	node.Start()
-	suite.Eventually(t, "the flag is refused", func() error { return node.LogHas("--cache applies only to a new cluster") })
-	node.Kill()
+	node.Refuse("--cache applies only to a new cluster")
 	node.Args = plain
 	node.Start()
 	wantOutput(c, "has data that is never evicted", "cluster", "config", "set", "on-data-loss", "reset")
