@@ -31,7 +31,7 @@ const (
 )
 
 func flagsOf(c *Command) flags {
-	return stat.when(c.Stat) | noTouch.when(c.NoTouch) | fresh.when(c.Fresh) | withStability.when(c.Atomic && len(c.Keys) > 1) | withOp.when(c.Op != nil)
+	return stat.when(c.Stat) | noTouch.when(c.NoTouch) | fresh.when(c.Fresh) | withStability.when(c.Atomic) | withOp.when(c.Op != nil)
 }
 
 func (f flags) when(set bool) flags {

@@ -10,7 +10,8 @@
 //   - A call has only reads that began before it was sent.
 //   - A node reads the keys of a batch in their order, and those of one command at one instant.
 //   - The local keys are read before all others.
-//   - An atomic command is answered only if all its keys had their results at one instant (instant.go).
+//   - An atomic command is answered only if all its keys had their results at one instant (instant.go). Up to the first command
+//     without an answer, these instants are in the order of the commands.
 //   - Each node has one call in flight. Calls, answers and waits are bounded.
 //
 // See docs/decisions/0120-read-batches.md.

@@ -156,8 +156,8 @@ func (w *world) want(t *testing.T, outcomes string, calls int, commands ...[]int
 	}
 }
 
-// showsAnInstant reports whether a state from an index on has all results.
-func (w *world) showsAnInstant(from int, reads []Read) bool {
+// firstInstant returns the first index, from one on, whose state has all results. It is -1 if there is none.
+func (w *world) firstInstant(from int, reads []Read) int {
 	log := w.entries()
 	for index := from; index <= len(log); index++ {
 		differs := func(r Read) bool {
@@ -165,13 +165,13 @@ func (w *world) showsAnInstant(from int, reads []Read) bool {
 			return value != string(r.Result.Value)
 		}
 		if !slices.ContainsFunc(reads, differs) {
-			return true
+			return index
 		}
 	}
-	return false
+	return -1
 }
 
-func TestEachCommandShowsAnInstantOfItsBatch(t *testing.T) {
+func TestCommandsShowInstantsOfTheirBatchInTheirOrder(t *testing.T) {
 	const keys, batches = 8, 200
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
@@ -188,15 +188,26 @@ func TestEachCommandShowsAnInstantOfItsBatch(t *testing.T) {
 					answered := 0
 					for range batches {
 						begun := len(w.entries())
-						b := w.read([]int{w.draw(keys), w.draw(keys)}, []int{w.draw(keys), w.draw(keys), w.draw(keys), w.draw(keys)})
-						for i := range 2 {
+						commands := make([][]int, 2+w.draw(3))
+						for i := range commands {
+							for range max(1, w.draw(5)) {
+								commands[i] = append(commands[i], w.draw(keys))
+							}
+						}
+						b := w.read(commands...)
+						from, inOrder := begun, true
+						for i := range commands {
 							outcome, reads := b.Outcome(i)
 							if outcome != Answered {
+								from, inOrder = begun, false
 								continue
 							}
 							answered++
-							if !w.showsAnInstant(begun, reads) {
-								t.Errorf("seed %d: no state from index %d on has %+v", seed, begun, reads)
+							instant := w.firstInstant(from, reads)
+							if instant < 0 {
+								t.Errorf("seed %d, command %d of %v: no state from index %d on has %+v", seed, i, commands, from, reads)
+							} else if inOrder {
+								from = instant
 							}
 						}
 						b.Close()
