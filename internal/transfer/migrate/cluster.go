@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/helddeadline"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
@@ -87,6 +88,7 @@ func (c *Cluster) connect(ctx context.Context) (redis.Conn, net.Conn, error) {
 		conn.Close()
 		return nil, nil, fmt.Errorf("%s does not answer as a node of Ringraft: %w", node.Address, err)
 	}
+	_, _ = conn.Do("CLIENT", "SETNAME", helddeadline.ClientName) // a user who may not do that is refused only overdue keys
 	return conn, socket, nil
 }
 

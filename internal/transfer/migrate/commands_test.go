@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/ringraft/ringraft/internal/helddeadline"
 	"github.com/ringraft/ringraft/internal/testkit/redis"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 )
@@ -83,7 +84,7 @@ func TestEachFormOfADeadlineIsHeld(t *testing.T) {
 		"EXPIRE k -1":                     "",
 		"PEXPIREAT k 253402300799000":     "",
 	} {
-		c, want := commandOf(line), strings.Replace(cmp.Or(want, line), "@", fmt.Sprint(int64(now+5000+holdShift)), 1)
+		c, want := commandOf(line), strings.Replace(cmp.Or(want, line), "@", fmt.Sprint(int64(now+5000+helddeadline.Shift)), 1)
 		if err := new(progress).holdCommand(&c, now); err != nil || string(bytes.Join(c.args, []byte(" "))) != want {
 			t.Errorf("%s: %s, %v; want %s", line, c.args, err, want)
 		}

@@ -13,42 +13,19 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/helddeadline"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 )
 
-// Commands are replayed later than they have run. A key that had expired meanwhile would miss the EXPIRE that has kept it alive. So
-// deadlines are held: they are moved far into the future, and moved back at the end. The source sends a DEL for each key that expires.
-
-// Deadlines from the year 2020 to 2070 are moved by 230 years, which is within the longest time to live. Earlier ones have passed anyway,
-// and later ones are no danger.
-const (
-	year      = 31_556_952_000 // ms
-	holdShift = 230 * year
-	heldFrom  = 50*year + holdShift
-	heldUntil = 100*year + holdShift
-)
-
-func isHeld(deadline int64) bool { return heldFrom-year <= deadline && deadline < heldUntil+year } // a commit moves it by moments
-
-func hold(deadline int64) int64 {
-	switch {
-	case deadline <= 0:
-		return deadline
-	case deadline < heldUntil-holdShift:
-		return max(deadline+holdShift, heldFrom)
-	case isHeld(deadline):
-		return heldUntil + 2*year
-	}
-	return deadline
-}
+// This file holds the deadlines of keys while commands are replayed, and releases them. See package helddeadline.
 
 // hold leaves a deadline as it is if the replay must end before it.
 func (p *progress) hold(deadline int64) int64 {
-	if p.horizon != 0 && deadline > p.horizon && !isHeld(deadline) {
+	if p.horizon != 0 && deadline > p.horizon && !helddeadline.Is(deadline) {
 		return deadline
 	}
 	p.holds = p.holds || deadline > 0
-	return hold(deadline)
+	return helddeadline.Hold(deadline)
 }
 
 func (p *progress) holdPart(part *rdb.Part) {
@@ -68,7 +45,7 @@ func (p *progress) holdTime(c *command, i int, unit string, now int64) bool {
 		return false
 	}
 	n, err := strconv.ParseInt(string(c.args[i]), 10, 64)
-	if err != nil || n <= 0 || n > heldUntil+year {
+	if err != nil || n <= 0 || n > helddeadline.Until {
 		return false
 	}
 	if unit[0] == 'E' {
@@ -175,8 +152,9 @@ const (
 	return page[1]`
 )
 
-func releaseCommand(script string, cursor any, keys ...any) command {
-	return newCommand(0, slices.Concat([]any{"EVAL", script, len(keys)}, keys, []any{int64(heldFrom - year), int64(heldUntil + year), int64(holdShift), cursor})...)
+func releaseCommand(script string, db int, keys ...any) command {
+	const cursor = 0
+	return newCommand(db, slices.Concat([]any{"EVAL", script, len(keys)}, keys, []any{int64(helddeadline.From), int64(helddeadline.Until), int64(helddeadline.Shift), cursor})...)
 }
 
 // releasers is how many pages of keys are released at the same time. The user's programs wait for that.
@@ -209,20 +187,26 @@ func (j *journal) release(ctx context.Context) error {
 }
 
 func releasePage(ctx context.Context, l *link, page []client.Entry, fields bool) error {
-	var keys []any
+	keys := map[int][]any{} // by database
 	var hashes []command
 	for _, e := range page {
-		if isHeld(time.Now().UnixMilli() + e.TTL.Milliseconds()) {
-			keys = append(keys, e.Key)
+		key := keyOf(e.Key)
+		if helddeadline.Is(time.Now().UnixMilli() + e.TTL.Milliseconds()) {
+			keys[key.DB] = append(keys[key.DB], key.Name)
 		}
 		if fields && e.Collection {
-			hashes = append(hashes, releaseCommand(releaseFields, 0, e.Key))
+			hashes = append(hashes, releaseCommand(releaseFields, key.DB, key.Name))
 		}
 	}
 	err := releaseHashes(ctx, l, hashes) // first: a hash may end with its last field
-	if err == nil && len(keys) > 0 {
-		_, err = l.doAll(ctx, releaseCommand(releaseKeys, 0, keys...))
+	if err != nil || len(keys) == 0 {
+		return err
 	}
+	var commands []command
+	for db, names := range keys {
+		commands = append(commands, releaseCommand(releaseKeys, db, names...))
+	}
+	_, err = l.doAll(ctx, commands...)
 	return err
 }
 

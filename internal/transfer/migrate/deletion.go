@@ -102,6 +102,25 @@ func (c *Cluster) planReplace(ctx context.Context, s scope) (deletion, error) {
 	return d, err
 }
 
+// DeleteKeys deletes all keys, as --replace does. Functions stay.
+func (c *Cluster) DeleteKeys(ctx context.Context) error {
+	doomed, err := c.planFlush(ctx, scope{}, allDatabases)
+	switch {
+	case err != nil || doomed.isEmpty():
+		return err
+	case doomed.forbidden != nil:
+		return fmt.Errorf("--replace would delete %d keys, but %w", doomed.keys, doomed.forbidden)
+	}
+	c.addRestorePoint(ctx)
+	c.announce(doomed)
+	j := c.journal(journalName)
+	defer j.close()
+	if err := j.remove(ctx); err != nil {
+		return err
+	}
+	return j.clear(ctx, allDatabases)
+}
+
 // announce names a deletion that is about to begin.
 func (c *Cluster) announce(d deletion) {
 	if !d.isEmpty() {

@@ -11,6 +11,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/helddeadline"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 )
 
@@ -52,10 +53,10 @@ func hashOfString(text []byte) uint64 {
 // fingerprintOf leaves out what has expired at now. held says whether deadlines may be held.
 func fingerprintOf(v value, held bool, now int64) (f fingerprint, err error) {
 	actual := func(deadline int64) int64 {
-		if held && isHeld(deadline) {
-			return deadline - holdShift
+		if held && helddeadline.Is(deadline) {
+			return deadline - helddeadline.Shift
 		}
-		return min(deadline, heldFrom-year) // centuries ahead, Ringraft is not exact
+		return min(deadline, helddeadline.From) // centuries ahead, Ringraft is not exact
 	}
 	err = v(func(p *rdb.Part) error {
 		f.kind, f.deadline = p.Type, actual(p.Deadline)

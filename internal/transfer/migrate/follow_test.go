@@ -16,6 +16,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/ringraft/ringraft/internal/helddeadline"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/op"
@@ -180,6 +181,7 @@ func TestAnEvictionEndsAMoveAndIsNamedOnlyToItsUser(t *testing.T) {
 	source := startRedis(t, "--maxmemory-policy", "allkeys-lru")
 	c := startCluster(t)
 	c.set("max-bytes", "1MiB")
+	c.set("maxmemory-policy", "volatile-allstrings-lru")
 	value := strings.Repeat("x", 100_000)
 	source.do("SET", "{a}oldest", value)
 	wait := c.follow(Follow{From: source.whole()})
@@ -199,4 +201,26 @@ func TestAnEvictionEndsAMoveAndIsNamedOnlyToItsUser(t *testing.T) {
 	if err != nil || !strings.Contains(overview.Problem, "has evicted") || strings.Contains(overview.Problem, "oldest") {
 		t.Errorf("the status has %q, %v, want the eviction without its names", overview.Problem, err)
 	}
+}
+
+func TestAStalledMoveServesNoExpiredKeyAndResumes(t *testing.T) {
+	t.Parallel()
+	source, c := startRedis(t), startCluster(t)
+	source.doEach("SET token valid EX 3600", "SET session open EX 3600")
+	ctx, stall := context.WithCancel(t.Context())
+	move := Follow{From: source.whole(), PSYNC: "PSYNC", Report: func(s Status) {
+		if s.Phase == replaying {
+			stall()
+		}
+	}}
+	_ = move.Run(ctx, c.open()) // it is interrupted
+	c.do("PEXPIREAT", "token", helddeadline.Hold(time.Now().UnixMilli()-1))
+	awaitText(t, "unfinished move", func() string { return fmt.Sprint(c.conn.Do("GET", "token")) })
+	if _, err := c.client.Get(t.Context(), "token"); err == nil {
+		t.Error("the Go client gets the expired key")
+	}
+	c.want("open", "GET", "session")
+	source.do("EXPIRE", "token", 3600)
+	c.finish(c.follow(Follow{From: source.whole()}))
+	c.await("valid", "GET", "token")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/alldatabases"
 	"github.com/ringraft/ringraft/internal/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/testkit/oracle"
 	"github.com/ringraft/ringraft/internal/testkit/testhash"
@@ -45,7 +46,7 @@ func dialTestServer(t *testing.T, address string) *testServer {
 
 func (s *testServer) do(name string, args ...any) string {
 	s.t.Helper()
-	reply, err := s.conn.Do(name, args...)
+	reply, err := alldatabases.Do(s.conn, name, args...)
 	mustSucceed(s.t, err)
 	if text, ok := reply.([]byte); ok {
 		return string(text)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/helddeadline"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
@@ -112,6 +113,7 @@ func TestAStreamMayEvictToo(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	c.set("max-bytes", "4MiB")
+	c.set("maxmemory-policy", "volatile-allstrings-lru")
 	dump := dumpOf(stringParts("{tag}", 100)...)
 	mustSucceed(t, c.load(Import{Head: []byte(dump[:100]), Evict: func(context.Context) error { return nil }}, dump))
 	c.want("1", "EXISTS", "{tag}99")
@@ -216,7 +218,7 @@ func randomPart(kind rdb.Type, n, size int, extras bool) *rdb.Part {
 		}
 		id := rdb.ID{Ms: uint64(1e12 + i)}
 		if extras && kind == rdb.Hash {
-			e.Deadline = heldFrom
+			e.Deadline = helddeadline.Hold(1)
 		} else if extras {
 			consumer.Pending = append(consumer.Pending, rdb.Pending{ID: id, Since: 1e12, Times: 1})
 		}

@@ -288,19 +288,24 @@ const allDatabases = -1
 // clear deletes the scope's keys in a database.
 func (j *journal) clear(ctx context.Context, db int) error {
 	return j.cluster.scan(ctx, func(page []client.Entry) error {
-		del := newCommand(0, "DEL")
+		names := map[int][]any{} // by database
 		for _, e := range page {
-			if j.scope.ownsIn(db, keyOf(e.Key)) {
-				del.args = append(del.args, []byte(e.Key))
+			key := keyOf(e.Key)
+			if j.scope.ownsIn(db, key) {
+				names[key.DB] = append(names[key.DB], key.Name)
 			}
 		}
-		if len(del.args) == 1 {
+		var deletes []command
+		for its, keys := range names {
+			deletes = append(deletes, newCommand(its, append([]any{"DEL"}, keys...)...))
+		}
+		if len(deletes) == 0 {
 			return nil
 		}
 		if db != allDatabases || j.Phase == replaying {
-			return j.commit(ctx, del)
+			return j.commit(ctx, deletes...)
 		}
-		_, err := j.doAll(ctx, del) // a full group has no room for a transaction
+		_, err := j.doAll(ctx, deletes...) // a full group has no room for a transaction
 		return err
 	})
 }

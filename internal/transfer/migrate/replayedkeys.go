@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/helddeadline"
 	"github.com/ringraft/ringraft/internal/transfer"
 	"github.com/ringraft/ringraft/internal/transfer/rdb"
 	"github.com/ringraft/ringraft/op"
@@ -67,7 +68,7 @@ func (c command) overwrite(now int64, limits op.Limits) (rdb.Part, bool) {
 // deadlineOf returns -1 unless the arguments are an option of SET with a valid time.
 func deadlineOf(option, number []byte, now int64) int64 {
 	n, err := strconv.ParseInt(string(number), 10, 64)
-	if err != nil || n <= 0 || n > heldFrom-year {
+	if err != nil || n <= 0 || n > helddeadline.From {
 		return -1
 	}
 	switch strings.ToUpper(string(option)) {

@@ -36,6 +36,7 @@ func (c *cluster) pastOfNoise(keys, stored int) Past {
 func TestAnUndoThatShrinksLessThanPlannedFails(t *testing.T) {
 	c := newCluster(t, server.LocalConfig{Groups: 1, Compress: true})
 	c.configure("max-bytes", "1MiB")
+	c.configure("maxmemory-policy", "volatile-allstrings-lru")
 	c.awaitSettings()
 	_, err := NewPlan(c.Context(), c.client, everything, c.pastOfNoise(400, 0), 1, nil)
 	if !errors.Is(err, client.ErrConditionNotMet) {

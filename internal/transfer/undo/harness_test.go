@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/testkit/alldatabases"
 	"github.com/ringraft/ringraft/internal/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/transfer/backup"
 	"github.com/ringraft/ringraft/op"
@@ -65,7 +66,7 @@ func (c *cluster) must(err error) {
 
 func (c *cluster) do(name string, args ...any) string {
 	c.Helper()
-	reply, err := c.redis.Do(name, args...)
+	reply, err := alldatabases.Do(c.redis, name, args...)
 	c.must(err)
 	return text(reply)
 }
