@@ -77,7 +77,7 @@ const ignoredColumn = "-"
 
 // recordFields returns the field of a record for each column, or "" for one without a name. Another name may be a misspelt ttl, so it needs consent.
 func recordFields(columns []string, ignoreOthers bool) ([]string, error) {
-	known := []string{"", "key", "key_base64", "value", "value_base64", "ttl", "media_type"}
+	known := []string{"", "key", "key_base64", "value", "value_base64", "ttl", "expires", "media_type"}
 	var fields []string
 	for _, column := range columns {
 		i := slices.IndexFunc(known, func(name string) bool { return textfile.SameName(column, name) })
@@ -116,6 +116,8 @@ func recordOfRow(fields, cells []string) (Record, error) {
 			l.ValueBase64, err = base64.StdEncoding.DecodeString(cell)
 		case field == "ttl":
 			l.TTL = strings.TrimSpace(cell)
+		case field == "expires":
+			l.Expires = strings.TrimSpace(cell)
 		case field == "media_type":
 			l.MediaType = cell
 		}

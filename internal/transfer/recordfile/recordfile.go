@@ -32,12 +32,16 @@ const MaxLine = 6*op.MaxPayload + 1<<10
 // linePiece is how many bytes a line has of a string that is longer than op.MaxValueLimit.
 const linePiece = 4 << 20
 
+// lastDeadline is the last ms of the year 9999. RFC 3339 has no later one.
+const lastDeadline = 253_402_300_799_999
+
 // Record is a line of an import or export:
-// {"key"|"key_base64", "value"|"value_base64", "ttl": "30s", "media_type": "text/html"}.
+// {"key"|"key_base64", "value"|"value_base64", "ttl": "30s", "expires": "2030-01-02T15:04:05Z", "media_type": "text/html"}.
 type Record struct {
 	Key       string
 	Value     []byte
 	TTL       time.Duration // 0: none
+	Deadline  int64         // ms since the Unix epoch, or 0. It replaces TTL
 	MediaType string        // "": none is known
 	Part      *rdb.Part     // of a collection or a long string, instead of a value
 }
@@ -46,6 +50,7 @@ type recordLine struct {
 	document.KeyField
 	document.ValueField
 	TTL       string `json:"ttl,omitempty" form:"a time such as \"30s\" or \"1h30m\""` // as time.Duration writes it
+	Expires   string `json:"expires,omitempty" form:"a time such as \"2030-01-02T15:04:05Z\""`
 	MediaType string `json:"media_type,omitempty"`
 	Line
 }
@@ -89,12 +94,22 @@ func (l recordLine) record() (Record, error) {
 			return p, err
 		}
 	}
-	if l.TTL == "" {
-		return p, nil
-	}
 	var err error
-	p.TTL, err = ParseTTL("ttl", l.TTL)
+	if l.TTL != "" {
+		p.TTL, err = ParseTTL("ttl", l.TTL)
+	}
+	if l.Expires != "" && err == nil {
+		p.Deadline, err = parseDeadline(l.Expires)
+	}
 	return p, err
+}
+
+func parseDeadline(text string) (int64, error) {
+	deadline, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return 0, fmt.Errorf("expires is %.64q; it must be a time with its zone, such as 2030-01-02T15:04:05Z", text)
+	}
+	return max(deadline.UnixMilli(), 1), nil
 }
 
 func (l recordLine) isPieceOfString() bool {
@@ -108,10 +123,11 @@ func (p Record) AsKey() transfer.Key {
 		part = &rdb.Part{Type: rdb.String, Value: p.Value}
 	}
 	part.DB, part.Key = database.Split([]byte(p.Key))
+	part.Deadline = p.Deadline
 	return transfer.Key{Part: part, TTL: p.TTL, MediaType: p.MediaType}
 }
 
-// Write writes the lines for a key, or a part of one. It uses k.TTL, and no deadline.
+// Write writes the lines for a key, or a part of one. Each has the deadline, and the last one has k.TTL.
 func Write(w io.Writer, k transfer.Key) error {
 	if k.Type != rdb.String || k.From == 0 && !k.More && len(k.Value) <= op.MaxValueLimit {
 		return writeLine(w, k)
@@ -134,6 +150,9 @@ func writeLine(w io.Writer, k transfer.Key) error {
 	}
 	if k.TTL > 0 && !k.More {
 		l.TTL = k.TTL.String()
+	}
+	if k.Deadline != 0 {
+		l.Expires = time.UnixMilli(min(k.Deadline, lastDeadline)).UTC().Format(time.RFC3339Nano)
 	}
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)

@@ -24,7 +24,7 @@ func TestAnImportCountsOnCompression(t *testing.T) {
 	s.Run(t, "import", file("noise:", cachevalue.Noise)).Check(t, console.ExitFailed, "", "nothing was stored")
 	objects := file("a:", cachevalue.Model(1).Value)
 	for range 2 { // the second one fits only by overwriting the first
-		s.Run(t, "import", objects).Check(t, console.ExitDone, "3200 lines done, 3200 records stored, 0 lines failed\n", "")
+		s.Run(t, "import", objects, "--merge").Check(t, console.ExitDone, "3200 lines done, 3200 records stored, 0 lines failed\n", "")
 	}
 	s.Run(t, "import", file("b:", cachevalue.Model(1).Value)).Check(t, console.ExitFailed, "", "nothing was stored")
 }

@@ -15,8 +15,9 @@ import (
 // evictionConsent says whether an import may evict keys. --may-evict decides if it is given. Otherwise an allkeys policy allows it,
 // since that is never a default: the cluster's, or those of the rules for all imported keys.
 type evictionConsent struct {
-	always bool
-	rules  []rule.Rule // the cluster's, or nil if none of them can allow evictions
+	always  bool
+	rules   []rule.Rule        // the cluster's, or nil if none of them can allow evictions
+	matcher *rulematch.Matcher // of the rules
 	// sawOtherKey is set once the input has had a key without an allkeys rule.
 	sawOtherKey atomic.Bool
 }
@@ -28,7 +29,7 @@ func newEvictionConsent(cmd *console.Invocation, placed placement.Map) *eviction
 	case evictsAllKeys(placed.Settings.Policy()):
 		return &evictionConsent{always: true}
 	case slices.ContainsFunc(placed.Rules, isCache):
-		return &evictionConsent{rules: placed.Rules}
+		return &evictionConsent{rules: placed.Rules, matcher: rulematch.New(placed.Rules)}
 	}
 	return &evictionConsent{}
 }
@@ -42,20 +43,24 @@ func (c *evictionConsent) holds() bool {
 	return c.always || c.rules != nil && !c.sawOtherKey.Load()
 }
 
+func (c *evictionConsent) note(e recordfile.Entry) {
+	if c.rules == nil || e.Err != nil || e.Key == "" {
+		return
+	}
+	i := c.matcher.Match([]byte(e.Key))
+	if i == rulematch.None || !isCache(c.rules[i]) {
+		c.sawOtherKey.Store(true)
+	}
+}
+
 // observe passes the entries of the input through.
 func (c *evictionConsent) observe(entries iter.Seq2[recordfile.Entry, error]) iter.Seq2[recordfile.Entry, error] {
 	if c.rules == nil {
 		return entries
 	}
-	matcher := rulematch.New(c.rules)
 	return func(yield func(recordfile.Entry, error) bool) {
 		for e, err := range entries {
-			if err == nil && e.Err == nil && e.Key != "" {
-				i := matcher.Match([]byte(e.Key))
-				if i == rulematch.None || !isCache(c.rules[i]) {
-					c.sawOtherKey.Store(true)
-				}
-			}
+			c.note(e)
 			if !yield(e, err) {
 				return
 			}

@@ -49,7 +49,7 @@ func TestAnExportNamesWhatItLeavesOut(t *testing.T) {
 
 func TestTheDumpOfOneDatabaseHasItAsDatabase0(t *testing.T) {
 	t.Parallel()
-	node := clitest.StartNode(t, server.Config{Groups: 2, Redis: "127.0.0.1:0", Databases: 300})
+	node := clitest.StartNode(t, server.Config{Groups: 2, Redis: "127.0.0.1:0", Databases: 300, MaxMemoryPolicy: "volatile-allstrings-lru"})
 	s := &clitest.Shell{Env: map[string]string{"RINGRAFT_ENDPOINTS": node.Native(), "RINGRAFT_TIMEOUT": "2m"}}
 	sizes := map[string]int{"0": 2, "20": 3, "200": 4}
 	for db, keys := range sizes {

@@ -24,6 +24,11 @@ func exportJSON(ctx context.Context, cmd *console.Invocation) error {
 			count++
 			_ = bar.Add(1) // a bar that cannot be drawn is no reason to stop
 		}
+		if k.Deadline == 0 && k.TTL > 0 { // a scan knows only the TTL
+			part := *k.Part
+			part.Deadline = time.Now().Add(k.TTL).UnixMilli()
+			k.Part = &part
+		}
 		return recordfile.Write(out, k)
 	})
 	if err != nil {

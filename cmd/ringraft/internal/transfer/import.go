@@ -40,10 +40,14 @@ Any other file has a JSON object per line, as export writes them:
   {"key": "a", "value": "b", "ttl": "30s", "media_type": "text/html"}
 
   key_base64, value_base64  replace key and value that are not UTF-8
-  ttl                       without it, the record does not expire
+  ttl                       counts from the import; without it, the record does not expire
+  expires                   a time such as 2030-01-02T15:04:05Z, in place of ttl
   media_type                HTTP returns it with the value
 
 The objects may also span lines, or be in a list. A CSV file has these fields as columns.
+
+A file with a key that the cluster has needs --merge or --replace. Without --merge, standard
+input ends before such a key. Records that have expired are left out.
 
 If a key appears twice, the last value wins. A line that cannot be stored is reported on
 standard error, with its number and the reason. The import continues, and ends with exit
@@ -69,8 +73,8 @@ Examples:
 			&cli.StringFlag{Name: "format", Usage: "`FORMAT` of the file: csv or jsonl", DefaultText: "csv for a .csv file, otherwise jsonl"},
 			&cli.IntFlag{Name: "db", Usage: "store a Redis file in the database `N`", DefaultText: "those of the file"},
 			&cli.IntFlag{Name: "from-db", Usage: "with --db, take only the database `N` of the file", DefaultText: "its only one"},
-			&cli.BoolFlag{Name: "merge", Usage: "add a Redis file to the cluster's keys; it overwrites those with the same name"},
-			&cli.BoolFlag{Name: "replace", Usage: "delete all keys and functions of the cluster before a Redis file is stored; with --db, the keys of that database"},
+			&cli.BoolFlag{Name: "merge", Usage: "add the file to the cluster's keys; it overwrites those with the same name"},
+			&cli.BoolFlag{Name: "replace", Usage: "first delete all keys of the cluster, and for a Redis file its functions; with --db, the keys of that database"},
 			&cli.BoolFlag{Name: "may-evict", Usage: "let a full cluster evict keys, by its policy; --may-evict=false forbids it under an allkeys policy too"},
 			console.EvictedKeysFlag(),
 			console.EncodingFlag(), console.SeparatorFlag(), console.ColumnsFlag(), console.FooterFlag(), console.ShortRowsFlag(),
@@ -117,19 +121,22 @@ func importFile(ctx context.Context, cmd *console.Invocation, args []string, evi
 		return importRedis(ctx, cmd, migrate.Import{Paths: paths}, evicted)
 	case (ending == ".rdb" || ending == ".gz") && !recordfile.BeginsAsJSON(unread):
 		return fmt.Errorf("%s is not a Redis dump; if it is compressed, unpack it first", console.Quoted(args[0]))
-	case cmd.CLI.Bool("replace"):
-		return console.Usagef("--replace is for Redis files only")
 	case cmd.CLI.IsSet("db") || cmd.CLI.IsSet("from-db"):
 		return console.Usagef("--db and --from-db are for Redis files only")
-	}
-	if err := cmd.Connect(); err != nil {
-		return err
 	}
 	if size >= 0 && args[0] != "-" {
 		records.path = args[0]
 	}
+	if err := records.checkChoice(); err != nil {
+		return err
+	}
+	if err := cmd.Connect(); err != nil {
+		return err
+	}
 	return records.run(ctx, unread, size)
 }
+
+var errReplaceAndMerge = console.Usagef("--replace deletes the cluster's keys, and --merge keeps them; choose one")
 
 // redisHead is how many bytes show whether a file is one of Redis.
 const redisHead = 4 << 10
@@ -159,7 +166,7 @@ func importRedis(ctx context.Context, cmd *console.Invocation, im migrate.Import
 	case im.Into == nil && cmd.CLI.IsSet("from-db"):
 		return console.Usagef("--from-db needs --db")
 	case im.Replace && im.Merge:
-		return console.Usagef("--replace deletes the cluster's keys, and --merge keeps them; choose one")
+		return errReplaceAndMerge
 	case cmd.CLI.IsSet("skip"):
 		return console.Usagef("--skip is not for Redis files; repeat the command without it")
 	}

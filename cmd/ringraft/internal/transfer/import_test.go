@@ -26,6 +26,7 @@ import (
 	"github.com/ringraft/ringraft/internal/transfer/recordfile"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/server"
 )
 
 func TestImportOfAnExportRestoresEverything(t *testing.T) {
@@ -378,6 +379,7 @@ func TestImportEvictsNothingSilently(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewShell(t)
 	s.Run(t, "cluster", "config", "set", "max-bytes", "1MiB").Check(t, console.ExitDone, "", "")
+	s.Run(t, "cluster", "config", "set", "maxmemory-policy", "volatile-allstrings-lru").Check(t, console.ExitDone, "", "")
 	record := func(keys int) func(int) string {
 		return func(i int) string {
 			return fmt.Sprintf(`{"key":"{a}%d","value":%q}`, i%keys, strings.Repeat("x", 10_000))
@@ -386,18 +388,64 @@ func TestImportEvictsNothingSilently(t *testing.T) {
 	tooLarge := writeLines(t, 150, record(150))
 	s.Run(t, "import", tooLarge).Check(t, console.ExitFailed, "", "nothing was stored: the cluster is too small")
 	for range 2 { // it fits because it overwrites its own keys, and those of the cluster
-		s.Run(t, "import", writeLines(t, 160, record(80))).Check(t, console.ExitDone, "160 lines done, 160 records stored, 0 lines failed\n", "")
+		s.Run(t, "import", writeLines(t, 160, record(80)), "--merge").Check(t, console.ExitDone, "160 lines done, 160 records stored, 0 lines failed\n", "")
 	}
 
 	lines, _ := os.ReadFile(tooLarge)
-	if o := s.RunWith(t, string(lines), "import", "-"); o.Code != console.ExitFailed || !strings.Contains(o.Err, "has evicted") {
+	if o := s.RunWith(t, string(lines), "import", "-", "--merge"); o.Code != console.ExitFailed || !strings.Contains(o.Err, "has evicted") {
 		t.Errorf("standard input: exit code %d, %q; want a failure that counts the evicted keys", o.Code, o.Err)
 	}
 	var counts recordImportDocument
-	s.Run(t, "import", tooLarge, "--may-evict", "-o", "json").Parse(t, &counts)
+	s.Run(t, "import", tooLarge, "--merge", "--may-evict", "-o", "json").Parse(t, &counts)
 	if counts.Stored != 150 || counts.Evicted < 40 {
 		t.Errorf("with --may-evict: %+v; want 150 stored, and at least 40 evicted", counts)
 	}
+}
+
+func TestAnImportOverwritesOnlyIfItIsTold(t *testing.T) {
+	t.Parallel()
+	node := clitest.StartNode(t, server.Config{Groups: 2, Redis: "127.0.0.1:0"})
+	s := &clitest.Shell{Env: map[string]string{"RINGRAFT_ENDPOINTS": node.Native(), "RINGRAFT_TIMEOUT": "2m"}}
+	s.Run(t, "set", "k1999", "newer")
+	s.Run(t, "set", "@db3:bystander", "1")
+	file := writeLines(t, 2000, func(i int) string { return fmt.Sprintf(`{"key":"k%d","value":"older"}`, i) })
+	lines, _ := os.ReadFile(file)
+	s.Run(t, "import", file).Check(t, console.ExitFailed, "", `nothing was stored: the cluster already has key "k1999"`)
+	s.Run(t, "get", "k0").Check(t, console.ExitNotFound, "", "not found")
+	if o := s.RunWith(t, string(lines), "import", "-"); o.Code != console.ExitFailed || !strings.Contains(o.Err, "--merge") {
+		t.Errorf("a pipe: %+v", o)
+	}
+	s.Run(t, "get", "k1999").Check(t, console.ExitDone, "newer", "")
+	s.RunWith(t, strings.Repeat(`{"key":"twice","value":"1"}`+"\n", 40_000), "import", "-").
+		Check(t, console.ExitDone, "40000 lines done, 40000 records stored, 0 lines failed\n", "")
+
+	broken := writeLines(t, 1, func(int) string { return `{"key":"a"` })
+	s.Run(t, "import", broken, "--replace").Check(t, console.ExitFailed, "", "nothing was stored")
+	s.Run(t, "import", file, "--merge").Check(t, console.ExitDone, "2000 lines done, 2000 records stored, 0 lines failed\n", "")
+	s.Run(t, "get", "k1999").Check(t, console.ExitDone, "older", "")
+	s.Run(t, "get", "@db3:bystander").Check(t, console.ExitDone, "1", "")
+	s.Run(t, "import", file, "--replace").Check(t, console.ExitDone, "2000 lines done, 2000 records stored, 0 lines failed\n", "deleting")
+	s.Run(t, "get", "@db3:bystander").Check(t, console.ExitNotFound, "", "not found")
+}
+
+func TestAnImportRevivesNoExpiredKey(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	s.Run(t, "set", "token", "valid", "--ttl", "1h")
+	for _, flags := range [][]string{nil, {"--prefix", "t"}} {
+		var line struct{ Expires time.Time }
+		s.Run(t, append([]string{"export"}, flags...)...).Parse(t, &line)
+		if left := time.Until(line.Expires); left < 30*time.Minute || left > 61*time.Minute {
+			t.Errorf("export %v: the key expires at %v", flags, line.Expires)
+		}
+	}
+	const past = `"expires":"2020-01-01T00:00:00Z"`
+	input := `{"key":"token","value":"old","ttl":"1h",` + past + "}\n" +
+		`{"key":"l","type":"list","elements":[["a"]],"more":true,` + past + "}\n" +
+		`{"key":"l","type":"list","elements":[["b"]],"from":1,"ttl":"1h",` + past + "}\n"
+	s.RunWith(t, input, "import", "-").Check(t, console.ExitDone, "3 lines done, 0 records stored, 0 lines failed, 2 had expired\n", "")
+	s.Run(t, "get", "token").Check(t, console.ExitDone, "valid", "")
+	s.Run(t, "get", "l").Check(t, console.ExitNotFound, "", "not found")
 }
 
 func TestRecordsWithDifferentTTLsShareBatches(t *testing.T) {
@@ -428,7 +476,7 @@ func TestAUserImportsAndExportsItsOwnKeys(t *testing.T) {
 	s.Run(t, "user", "add", "app", "--writes", "app:", "--may", "scan", "-o", "json").Parse(t, &user)
 	s.Env["RINGRAFT_USER"], s.Env["RINGRAFT_SECRET"] = "app", user.Secret
 	own := `{"key":"app:page","value":"<p>","media_type":"text/html"}` + "\n" + `{"key":"app:list","type":"list","elements":[["a"]]}` + "\n"
-	s.RunWith(t, own+`{"key":"other","value":"v"}`, "import", "-").
+	s.RunWith(t, own+`{"key":"other","value":"v"}`, "import", "-", "--merge").
 		Check(t, console.ExitFailed, "3 lines done, 2 records stored, 1 lines failed\n", "line 3: ")
 	exported := s.Run(t, "export", "--prefix", "app:")
 	if got, want := slices.Sorted(strings.Lines(exported.Out)), slices.Sorted(strings.Lines(own)); !slices.Equal(got, want) {
@@ -443,7 +491,7 @@ func TestACollectionOverwritesALockAndKeepsItsTTL(t *testing.T) {
 	if res := s.Cluster.Do(t.Context(), op.Request{Op: lock}); res.Err != nil {
 		t.Fatal(res.Err)
 	}
-	s.RunWith(t, `{"key":"k","type":"set","elements":[["m"]],"ttl":"100h"}`, "import", "-").
+	s.RunWith(t, `{"key":"k","type":"set","elements":[["m"]],"ttl":"100h"}`, "import", "-", "--merge").
 		Check(t, console.ExitDone, "1 lines done, 1 records stored, 0 lines failed\n", "")
 	stat := s.Cluster.Do(t.Context(), op.Request{Op: op.Stat{Key: lock.Key}})
 	if hours := time.Duration(stat.TTL) * time.Millisecond; string(stat.Value) != "s" || hours.Round(time.Hour) != 100*time.Hour {

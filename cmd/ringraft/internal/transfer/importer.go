@@ -30,34 +30,39 @@ const (
 
 // importCounts is what an import prints at its end.
 type importCounts struct {
-	Lines  int64 `json:"lines"`  // from the first of the file, without a gap, that are done
-	Stored int64 `json:"stored"` // records
-	Failed int64 `json:"failed"` // lines
+	Lines   int64 `json:"lines"`             // from the first of the file, without a gap, that are done
+	Stored  int64 `json:"stored"`            // records
+	Failed  int64 `json:"failed"`            // lines
+	Expired int64 `json:"expired,omitempty"` // records that were left out
 }
 
 // importer passes the lines of a file to a loader, and knows which of them are done.
 type importer struct {
-	loader *transfer.Loader
-	limits op.Limits
-	skip   int64 // lines
-	report func(line int64, err error)
-	watch  func(context.Context) error // is called now and then; its error ends the import
+	loader     *transfer.Loader
+	limits     op.Limits
+	skip       int64 // lines
+	report     func(line int64, err error)
+	watch      func(context.Context) error // is called now and then; its error ends the import
+	hasExpired func(recordfile.Entry) bool
+	expiredKey string // whose further lines are left out too
 
 	// The last part that was read, if its next line may join it.
 	held      transfer.Key
 	heldLines []int64
 
-	mu     sync.Mutex // guards the rest, and report
-	done   watermark
-	joined map[int64][]int64 // the earlier lines of a part, by its last line
-	stored int64
-	failed int64
+	mu      sync.Mutex // guards the rest, and report
+	done    watermark
+	joined  map[int64][]int64 // the earlier lines of a part, by its last line
+	stored  int64
+	failed  int64
+	expired int64
 }
 
 // newImporter completes cfg.
 func newImporter(cfg transfer.LoaderConfig, skip int64, report func(line int64, err error)) *importer {
 	im := &importer{limits: cfg.Map.Limits(), skip: skip, report: report, done: newWatermark(skip), joined: map[int64][]int64{}}
 	im.watch = func(context.Context) error { return nil }
+	im.hasExpired = func(recordfile.Entry) bool { return false }
 	cfg.Patience = importPatience
 	cfg.Done = im.finish
 	im.loader = transfer.NewLoader(cfg)
@@ -67,7 +72,7 @@ func newImporter(cfg transfer.LoaderConfig, skip int64, report func(line int64, 
 func (im *importer) counts() importCounts {
 	im.mu.Lock()
 	defer im.mu.Unlock()
-	return importCounts{Lines: im.done.reached, Stored: im.stored, Failed: im.failed}
+	return importCounts{Lines: im.done.reached, Stored: im.stored, Failed: im.failed, Expired: im.expired}
 }
 
 // run imports the entries of a file. It ends with the file, with ctx, or if the cluster cannot be written to, and returns that error. A
@@ -134,7 +139,7 @@ func isWanted(e recordfile.Entry, skip int64) bool {
 }
 
 func (im *importer) add(ctx context.Context, e recordfile.Entry) error {
-	wanted := isWanted(e, im.skip)
+	wanted := isWanted(e, im.skip) && !im.leavesOut(e)
 	im.begin(e, wanted)
 	if !wanted {
 		return nil
@@ -163,6 +168,22 @@ func (im *importer) add(ctx context.Context, e recordfile.Entry) error {
 		return nil
 	}
 	return im.loader.Add(ctx, k, e.Line)
+}
+
+// leavesOut counts a record that has expired. One whose first line was stored must get its last one, which has its end.
+func (im *importer) leavesOut(e recordfile.Entry) bool {
+	if e.Err != nil || !im.hasExpired(e) {
+		im.expiredKey = ""
+		return false
+	}
+	if e.Part != nil && e.Part.From != 0 {
+		return e.Key == im.expiredKey
+	}
+	im.expiredKey = e.Key
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	im.expired++
+	return true
 }
 
 func (im *importer) joins(k transfer.Key) bool {
