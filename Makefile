@@ -18,11 +18,11 @@ PROCESSES = ./integration/process/... ./integration/redis ./integration/requests
 
 .PHONY: run help build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist programs image release check-chart clean
 
-# run starts a three-node cluster on this machine; its data stays in ./.ringraft. It builds without the profile, and so shares
+# run starts an LRU cache of three nodes on this machine; its data stays in ./.ringraft. It builds without the profile, and so shares
 # Go's build cache with "go install" and with test.
 run: ## start three nodes on this machine
 	go build $(VCS) -o bin/ringraft ./cmd/ringraft
-	@exec bin/ringraft dev --sentinel-port 26379 --with-archive
+	@exec bin/ringraft dev --cache --sentinel-port 26379 --with-archive
 
 # A target is listed if its line has a comment with two number signs.
 help: ## list the targets

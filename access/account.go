@@ -24,8 +24,8 @@ type Account struct {
 type Rights struct {
 	Grants []Grant `codec:"grants,omitempty" json:"grants,omitempty"`
 	May    Ability `codec:"may,omitempty" json:"-"`
-	// Commands are rules of Redis's ACL, such as +@read and -keys. The last one that matches decides. A user who has any can use only the
-	// Redis protocol, see [User.ForRedis].
+	// Commands are rules of Redis's ACL, such as +@read and -keys. The last one that matches decides. For other protocols, see
+	// [Equivalent].
 	Commands []string `codec:"commands,omitempty" json:"commands,omitempty"`
 	// Keys are grants for single keys: Prefix is the whole key. They come from rules of Redis's ACL, too.
 	Keys []Grant `codec:"keys,omitempty" json:"keys,omitempty"`

@@ -12,9 +12,10 @@ import (
 	"github.com/ringraft/ringraft/internal/login"
 )
 
-// Open returns a directory of a cluster without users.
+// Open returns a directory of a cluster without users, which lets everybody in.
 func Open() *Directory {
 	d := NewDirectory()
+	d.SetRules(Rules{Unprotected: true})
 	d.Set(nil)
 	return d
 }
@@ -32,8 +33,8 @@ type User struct {
 type rights struct {
 	Rights
 	Limits
-	all        bool // everything is allowed, apart from Commands and Channels
-	needsRedis bool // no other protocol could enforce them
+	all         bool // everything is allowed, apart from Commands and Channels
+	hidesStatus bool // see User.Observes
 }
 
 var (
@@ -44,7 +45,9 @@ var (
 	// unknown is for everybody until the node knows the users.
 	unknown = &rights{}
 	all     = &rights{all: true}
-	// onlyRedis is what a user with rules for commands may do by other protocols.
+	// barred is for other machines while the cluster has no password.
+	barred = &rights{}
+	// onlyRedis is for a user whose rules have no equivalent in other protocols.
 	onlyRedis = &rights{}
 	// System is the node itself.
 	System = newUser("", all)
@@ -58,13 +61,10 @@ func newUser(name string, r *rights) *User {
 }
 
 // grant changes what a user who has logged in may do.
-func (u *User) grant(r *rights) {
+func (d *Directory) grant(u *User, r *rights) {
 	u.clients.SetLimits(r.Memory, r.Conns)
 	u.ForRedis().rights.Store(r)
-	if r.needsRedis {
-		r = onlyRedis
-	}
-	u.rights.Store(r)
+	u.rights.Store(d.outsideRedis(r))
 }
 
 // Name returns the user's name. It is empty for somebody who has not logged in.
@@ -96,6 +96,8 @@ func (u *User) Removed() bool { return u.current() == removed }
 // Directory has the users of a cluster, as a node knows them. Make it with [NewDirectory]. Any goroutine may use it.
 type Directory struct {
 	anybody   *User // who has not logged in
+	stranger  *User // the same on another machine, see Visitor
+	rules     Rules
 	verifiers *login.Verifiers
 
 	mu       sync.Mutex
@@ -107,7 +109,10 @@ type Directory struct {
 
 // NewDirectory returns a directory that does not know the users yet.
 func NewDirectory() *Directory {
-	return &Directory{anybody: newUser("", unknown), verifiers: login.NewVerifiers(), users: map[string]*User{}, keyrings: map[string]*login.Keyring{}}
+	return &Directory{
+		anybody: newUser("", unknown), stranger: newUser("", unknown),
+		verifiers: login.NewVerifiers(), users: map[string]*User{}, keyrings: map[string]*login.Keyring{},
+	}
 }
 
 // Set takes over the accounts of a newer cluster map. They must not change afterwards.
@@ -124,6 +129,11 @@ func (d *Directory) Set(accounts []Account) {
 		d.anybody.rights.Store(all)
 	} else {
 		d.anybody.rights.Store(none)
+	}
+	if NeedsPassword(accounts) {
+		d.stranger.rights.Store(none)
+	} else {
+		d.stranger.rights.Store(barred)
 	}
 	for i := range before {
 		old := &before[i]
@@ -147,13 +157,13 @@ func (d *Directory) updateLocked(old, next *Account) {
 		delete(d.keyrings, old.Name)
 	}
 	if u := d.users[old.Name]; u != nil && !old.Same(*next) {
-		u.grant(d.rightsLocked(old.Name))
+		d.grant(u, d.rightsLocked(old.Name))
 	}
 }
 
 func (d *Directory) removeLocked(name string) {
 	if u := d.users[name]; u != nil {
-		u.grant(removed)
+		d.grant(u, removed)
 	}
 	delete(d.users, name) // another user of this name is somebody else
 	delete(d.keyrings, name)
@@ -168,7 +178,7 @@ func (d *Directory) rightsLocked(name string) *rights {
 	if a.OwnDatabases {
 		a.May &^= Admin
 	}
-	return &rights{Rights: a.Rights, Limits: a.Limits, all: a.May&Admin != 0, needsRedis: len(a.Commands) > 0 || a.OwnDatabases}
+	return &rights{Rights: a.Rights, Limits: a.Limits, all: a.May&Admin != 0}
 }
 
 // Has reports whether there is a user with this name.
@@ -187,7 +197,7 @@ func (d *Directory) findLocked(name string) (Account, bool) {
 	return d.accounts[i], true
 }
 
-// Anybody returns the user of a connection on which nobody has logged in.
+// Anybody returns the user of a connection from this machine on which nobody has logged in. Ports use [Directory.Admit].
 func (d *Directory) Anybody() *User { return d.anybody }
 
 // Recognized returns the user of a connection. u is who has logged in there, or Anybody. certified returns the name in the certificate of
@@ -212,7 +222,7 @@ func (d *Directory) userLocked(name string) *User {
 		u.clients = budget.New(0)
 		u.clients.Whose = "the clients of user " + name
 		u.redis = &User{name: name, clients: u.clients, requests: u.requests, scripts: u.scripts}
-		u.grant(d.rightsLocked(name))
+		d.grant(u, d.rightsLocked(name))
 		d.users[name] = u
 	}
 	return u

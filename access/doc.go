@@ -2,7 +2,7 @@
 //
 // The cluster map has the users. Each node keeps them in a [Directory], which gives connections a
 // [User]. What that one may do changes at once with the cluster map. As long as the cluster has no users,
-// everybody may do everything.
+// clients on the node's own machine may do everything, and so may those with a certificate.
 //
 // Package op decides with this which right an operation needs.
 package access

@@ -2,6 +2,7 @@ package access
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/glob"
@@ -40,16 +41,28 @@ func (r *rights) grantsKey(key []byte, how use) bool {
 	case len(key) == 0:
 		return !r.OwnDatabases && r.grantsPrefix(nil, how)
 	case !r.OwnDatabases:
-		return r.grantsName(key, how)
+		return r.grantsWholeKey(key, how)
 	}
 	db, name := database.Split(key)
 	return r.hasDatabase(db) && r.grantsName(name, how)
 }
 
+// grantsWholeKey does not let the prefix of a database stand in for a part of the name: *:id must not cover id in database 1.
+func (r *rights) grantsWholeKey(key []byte, how use) bool {
+	return r.grantsLiterally(key, how) || slices.ContainsFunc(r.Patterns, func(g Grant) bool {
+		db, name := database.Split(key)
+		namesDatabase := strings.HasPrefix(g.Prefix, "@db")
+		return g.allows(how) && glob.Matches(g.Prefix, key) && (db == 0 || namesDatabase || glob.Matches(g.Prefix, name))
+	})
+}
+
 func (r *rights) grantsName(name []byte, how use) bool {
-	return r.grantsPrefix(name, how) ||
-		slices.ContainsFunc(r.Keys, func(g Grant) bool { return g.allows(how) && g.Prefix == string(name) }) ||
+	return r.grantsLiterally(name, how) ||
 		slices.ContainsFunc(r.Patterns, func(g Grant) bool { return g.allows(how) && glob.Matches(g.Prefix, name) })
+}
+
+func (r *rights) grantsLiterally(name []byte, how use) bool {
+	return r.grantsPrefix(name, how) || slices.ContainsFunc(r.Keys, func(g Grant) bool { return g.allows(how) && g.Prefix == string(name) })
 }
 
 func (r *rights) grantsPrefix(prefix []byte, how use) bool {

@@ -48,11 +48,11 @@ func (a Account) checkRules() error {
 	return nil
 }
 
-// ForRedis returns the user for a front that enforces [User.Commands]. If there are any, u itself may do nothing: other protocols have no
-// such commands, and would bypass the rules.
+// ForRedis returns the user for a front that enforces [User.Commands]. If there are any, u itself may do only their [Equivalent]: other
+// protocols have no such commands, and would bypass the rules.
 func (u *User) ForRedis() *User { return cmp.Or(u.redis, u) }
 
-// OnlyRedis reports whether u may do nothing for that reason.
+// OnlyRedis reports whether u may do nothing, because its rules have no equivalent.
 func (u *User) OnlyRedis() bool { return u.current() == onlyRedis }
 
 // Commands returns the user's rules for commands, see [Rights]. Do not change them.

@@ -145,6 +145,28 @@ func TestOutboxesAreListedOnce(t *testing.T) {
 	}
 }
 
+func TestAFullClusterDropsNoEvent(t *testing.T) {
+	t.Parallel()
+	_, c := startLocal(t, server.LocalConfig{Groups: 1})
+	if err := c.SetConfig(t.Context(), "max-bytes", "1MiB"); err != nil {
+		t.Fatal(err)
+	}
+	emitted := 0
+	var err error
+	for ; err == nil && emitted < 5000; emitted++ {
+		size := max(1, 10_000>>(emitted/45)) // ever smaller, so that the last bytes are taken
+		_, err = c.Txn(t.Context(), client.Txn{Then: []client.Op{client.EmitOp("orders", strconv.Itoa(emitted%100), make([]byte, size))}})
+	}
+	if !errors.Is(err, op.ErrOutOfMemory) {
+		t.Fatalf("after %d events: %v, want a refusal", emitted, err)
+	}
+	r := newReceiver()
+	take := func(_ context.Context, e client.OutboxEvent) error { r.take(e); return nil }
+	if err := c.OutboxAt("orders").Consume(t.Context(), "all", take, client.UntilEmpty()); err != nil || len(r.seen) != emitted-1 {
+		t.Errorf("%d of %d events have arrived: %v", len(r.seen), emitted-1, err)
+	}
+}
+
 func TestAnEventHappensWithItsChange(t *testing.T) {
 	t.Parallel()
 	_, c := startLocal(t, server.LocalConfig{Groups: 4})

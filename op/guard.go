@@ -21,11 +21,15 @@ type asking struct {
 func forbids(o Op, u *asking) *Error {
 	switch {
 	case u.OnlyRedis() && !Has(o, ForStrangers):
-		return forbidden(u, "use", "other protocols than that of Redis: it has ACL rules for commands")
+		return forbidden(u, "use", "other protocols than that of Redis: its ACL rules have no equivalent there")
+	case !u.Observes() && (o.Code() == CodeStatus || o.Code() == CodeHistory):
+		return forbidden(u, "see", "the status of the cluster: its ACL rules forbid INFO")
 	case Has(o, ForStrangers), Has(o, ForAll) && (u.Unknown() || u.User != nil && u.Name() != ""):
 		return nil
 	case u.Unknown():
 		return Unavailable("this node does not know the users of the cluster yet")
+	case u.Barred():
+		return &Error{Kind: KindForbidden, Message: access.ErrProtected.Error()}
 	case u.User == nil || u.Name() == "":
 		return &Error{Kind: KindForbidden, Message: "log in first: this cluster has users"}
 	}

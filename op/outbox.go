@@ -14,8 +14,8 @@ import (
 //	EventKind   number outbox    an event: time, key, body
 //	ReaderKind  outbox 0 group   how far a group of consumers has come: see eventReader
 //
-// The events of a part have consecutive numbers, except across a restore or a recovery. They end by themselves, the oldest first, or are evicted if the memory is full. A
-// group that has not read them is told how many it has missed. See docs/decisions/0069-queues.md.
+// The events of a part have consecutive numbers, except across a restore or a recovery. They end by themselves, the oldest first, or are evicted
+// if the memory is full and the policy evicts. A group that has not read them is told how many it has missed. See docs/decisions/0069-queues.md.
 
 const (
 	// MaxOutboxName is the length of the longest name of an outbox or a group of consumers, in bytes.

@@ -1,6 +1,10 @@
 package op
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/ringraft/ringraft/internal/compat/ability"
+)
 
 // eventReader is how far a group of consumers has come in a part of an outbox.
 type eventReader struct {
@@ -82,6 +86,10 @@ func (o TakeEvents) Apply(s State) Result {
 		if _, found := s.Lookup(key); !found {
 			grow += s.Cost(len(key), readerSize)
 		}
+	}
+	if state, overdraws := s.(ability.Overdrafts[Overdraft]); overdraws && switchesOf(s).SafeDefaults { // events that fill the group must not stop their consumers
+		outer := state.SetOverdraft(SmallOverdraft)
+		defer state.SetOverdraft(outer)
 	}
 	err := s.Surely(grow, func() {
 		for i, p := range o.Parts {

@@ -255,7 +255,7 @@ func TestFieldNamesOnTheWire(t *testing.T) {
 		"change":   {placement.Change{}, []string{"id", "add", "drop,omitempty", "reader,omitempty", "keep,omitempty", "child,omitempty", "cold,omitempty", "surplus,omitempty", "roles,omitempty", "why"}},
 		"zone":     {placement.ZoneReaders{}, []string{"zone", "count"}},
 		"replica":  {placement.Replica{}, []string{"node", "generation"}},
-		"settings": {placement.Settings{}, []string{"max_bytes", "automatic,omitempty", "max_memory,omitempty", "max_value_bytes", "no_leases,omitempty", "replace_after,omitempty", "move_rate,omitempty", "key_events,omitempty", "unbalanced,omitempty", "durability,omitempty", "eviction,omitempty", "maxmemory_policy,omitempty", "default_policy_chosen,omitempty", "memory_copies,omitempty", "databases,omitempty", "compress,omitempty", "resets_groups,omitempty"}},
+		"settings": {placement.Settings{}, []string{"max_bytes", "automatic,omitempty", "max_memory,omitempty", "max_value_bytes", "no_leases,omitempty", "replace_after,omitempty", "move_rate,omitempty", "key_events,omitempty", "unbalanced,omitempty", "durability,omitempty", "eviction,omitempty", "maxmemory_policy,omitempty", "default_policy_chosen,omitempty", "policy_by_default,omitempty", "memory_copies,omitempty", "databases,omitempty", "compress,omitempty", "resets_groups,omitempty"}},
 		"reset":    {placement.Reset{}, []string{"generation", "nodes", "time", "log_offset", "number", "count"}},
 	}
 	for name, tt := range tests {

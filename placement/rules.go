@@ -16,7 +16,12 @@ func (s Settings) Policy() rule.Policy {
 }
 
 // PolicyChosen reports whether somebody has set maxmemory-policy.
-func (s Settings) PolicyChosen() bool { return s.MaxMemoryPolicy != 0 || s.DefaultPolicyChosen }
+func (s Settings) PolicyChosen() bool {
+	return s.MaxMemoryPolicy != 0 && !s.PolicyByDefault || s.DefaultPolicyChosen
+}
+
+// EvictsUnasked reports whether the cluster still has the default of release 1.5, which evicts strings, and nobody has confirmed that.
+func (s Settings) EvictsUnasked() bool { return !s.PolicyChosen() && !s.PolicyByDefault }
 
 // policySetting is the name of that setting. It includes the older setting eviction.
 const policySetting = "maxmemory-policy"
@@ -26,6 +31,7 @@ func (s Settings) withPolicy(name string) (Settings, error) {
 	if err != nil {
 		return s, refuse(policySetting, "%v", err)
 	}
+	s.PolicyByDefault = false
 	if s.MaxMemoryPolicy, s.Eviction = int64(p.WithLFU(false)), 0; p.LFU() {
 		s.Eviction = 1
 	}
@@ -123,6 +129,9 @@ func FormatRule(r rule.Rule) string {
 	}
 	if r.NoRedelivery {
 		parts = append(parts, "no redelivery")
+	}
+	if r.Redelivery {
+		parts = append(parts, "redelivery")
 	}
 	if r.Compress {
 		parts = append(parts, "compress")

@@ -41,8 +41,10 @@ type Settings struct {
 	Eviction int64 `codec:"eviction,omitempty"`
 	// MaxMemoryPolicy is a rule.Policy. Eviction chooses between its LRU and LFU forms, see [Settings.Policy].
 	MaxMemoryPolicy int64 `codec:"maxmemory_policy,omitempty"`
-	// DefaultPolicyChosen says that somebody has set maxmemory-policy to its default, or to the LFU form of that.
+	// DefaultPolicyChosen says that somebody has set maxmemory-policy to the default of release 1.5, or to the LFU form of that.
 	DefaultPolicyChosen bool `codec:"default_policy_chosen,omitempty"`
+	// PolicyByDefault says that maxmemory-policy is noeviction because nobody has chosen one.
+	PolicyByDefault bool `codec:"policy_by_default,omitempty"`
 	// MemoryCopies is how many replicas of each group are warm, or 0 for all. It depends on [Map.Copies], so only [Map.WithSetting]
 	// changes it.
 	MemoryCopies int `codec:"memory_copies,omitempty"`
@@ -209,6 +211,9 @@ func (s Settings) List() []Setting {
 			Help:    d.meaning + ", " + d.bounds() + ", default " + cmp.Or(d.format(d.usual), "empty"),
 			Choices: d.words,
 		})
+		if d.name == policySetting { // its zero value is the default of earlier releases
+			list[len(list)-1].Help = d.meaning + ", " + d.bounds() + ", default " + rule.NoEviction.String()
+		}
 		if d.name == "max-bytes" && s.Automatic {
 			list[len(list)-1].Value = automatic
 		}

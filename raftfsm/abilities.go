@@ -51,14 +51,14 @@ func (s *state) Switches() compat.Switches {
 		LongRecords:  s.settings.LongRecords,
 		Tenants:      s.settings.Tenants,
 		LenientLocks: s.settings.LenientLocks,
-		WholeReplies: s.settings.WholeReplies,
+		SafeDefaults: s.settings.SafeDefaults,
 	}
 }
 
 // Switches leaves out the switches that concern only writes. A read changes no replica, so it need not wait for those that are true here.
 func (v *view) Switches() compat.Switches {
 	settings := &v.state.settings
-	return compat.Switches{Corrected: true, LikeRedis: true, WholeReplies: true, Routine: settings.Routine, Compact: settings.Compact}
+	return compat.Switches{Corrected: true, LikeRedis: true, SafeDefaults: true, Routine: settings.Routine, Compact: settings.Compact}
 }
 
 // PageBytes needs a switch, because sessions store the results of the log.

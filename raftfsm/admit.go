@@ -16,6 +16,9 @@ func (rs *records) limits() eviction.Limits {
 
 // evictable returns how many bytes eviction can free. Under rules, events keep their share.
 func (rs *records) evictable() int64 {
+	if rs.behavior().KeepsEvents() {
+		return rs.partitions.Evictable()
+	}
 	events := rs.cache.EventBytes()
 	if rs.partitions.Ruled() {
 		events = max(0, events-rs.limits().Events())

@@ -179,6 +179,7 @@ func (ev *evictor) evictDownTo(keep int64, spareLong bool, owner []byte) (done b
 func (ev *evictor) selector() eviction.Selector {
 	return eviction.Selector{
 		Cache: ev.records.cache, Partitions: &ev.records.partitions, Keyspace: ev, MaxBytes: ev.settings.MaxBytes, StampBefore: ev.command.stampBefore,
+		KeepsEvents: ev.behavior().KeepsEvents(),
 	}
 }
 

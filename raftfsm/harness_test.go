@@ -108,7 +108,7 @@ func atLevel(level uint64, s op.GroupSettings) op.GroupSettings {
 		MaxBytes: s.MaxBytes, Epoch: s.Epoch, Eviction: s.Eviction, Rules: s.Rules,
 		Corrected: on.Corrected, LikeRedis: on.LikeRedis, DensePages: on.DensePages, Routine: on.Routine, Compact: on.Compact,
 		SafeEviction: on.SafeEviction, LongRecords: on.LongRecords, Tenants: on.Tenants, LenientLocks: on.LenientLocks,
-		WholeReplies: on.WholeReplies,
+		SafeDefaults: on.SafeDefaults,
 	}
 }
 

@@ -84,7 +84,7 @@ func (w *logWriter) configure(limit int64, rules ...rule.Rule) {
 		MaxBytes: limit, Epoch: uint64(len(w.entries) + 1), Eviction: op.Eviction(w.policy), Rules: op.NewGroupRules(rules, 128),
 		Corrected: on.Corrected, LikeRedis: on.LikeRedis, DensePages: on.DensePages, Routine: on.Routine, Compact: on.Compact,
 		SafeEviction: on.SafeEviction, LongRecords: on.LongRecords, Tenants: on.Tenants, LenientLocks: on.LenientLocks,
-		WholeReplies: on.WholeReplies,
+		SafeDefaults: on.SafeDefaults,
 	}})
 }
 

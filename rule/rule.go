@@ -31,8 +31,10 @@ type Rule struct {
 	MaxBytes int64 `codec:"max_bytes,omitempty"`
 	// NoFlush keys survive FLUSHALL and FLUSHDB.
 	NoFlush bool `codec:"no_flush,omitempty"`
-	// NoRedelivery elements never return after a Redis client has popped them, even if the reply is lost.
+	// NoRedelivery elements never return after a Redis client has popped them, not even from a blocking pop whose reply is lost.
 	NoRedelivery bool `codec:"no_redelivery,omitempty"`
+	// Redelivery lets the elements of pops that do not block return too. It needs feature level 61.
+	Redelivery bool `codec:"redelivery,omitempty"`
 	// Compress stores the strings that are written from now on in compressed form. The cluster's setting compress does so for all keys.
 	Compress bool `codec:"compress,omitempty"`
 }
@@ -55,6 +57,8 @@ func (r Rule) Check() error {
 		return fmt.Errorf("the quota is %d bytes; it must be at least 1MiB, or 0 for none", r.MaxBytes)
 	case r.MaxBytes > MaxQuota:
 		return fmt.Errorf("the quota is %d bytes; the limit is 1PiB", r.MaxBytes)
+	case r.Redelivery && r.NoRedelivery:
+		return errors.New("it has both redelivery and no redelivery")
 	case r.Evict == "":
 		return nil
 	}

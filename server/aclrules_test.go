@@ -30,7 +30,7 @@ func TestOtherProtocolsDoNotBypassRulesForCommands(t *testing.T) {
 	if res, err := conn.Do(t.Context(), &op.Request{Op: op.Login{Name: "app", Secret: secrets["app"]}}); err != nil || res.Err != nil {
 		t.Fatal(res.Err, err)
 	}
-	if got := lastOverRedis(t, n.Redis(), []string{"AUTH ops " + secrets["ops"], "ACL SETUSER app -get"}); !strings.HasPrefix(got, "+OK") {
+	if got := lastOverRedis(t, n.Redis(), []string{"AUTH ops " + secrets["ops"], "ACL SETUSER app -get -info"}); !strings.HasPrefix(got, "+OK") {
 		t.Fatal(got)
 	}
 	if res, err := conn.Do(t.Context(), &op.Request{Op: op.Get{Key: []byte("k")}}); err != nil || !res.Err.Is(op.ErrForbidden) {

@@ -6,15 +6,59 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
+	"time"
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/internal/transfer/archive"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport"
 )
 
 // This file serves a new cluster that waits for a restore, see Config.AwaitRestore.
+
+// archivePatience is how long a founder waits for the store of its archive.
+const archivePatience = 10 * time.Second
+
+// mayHaveLostData reports whether this node would found an empty cluster beside the archive of one with keys.
+func (n *Node) mayHaveLostData() bool {
+	c := &n.cfg
+	location := n.archiveFlags.Location
+	isFounder := n.store.Identity().Cluster == "" && slices.ContainsFunc(c.Init, func(m Member) bool { return m.ID == c.ID })
+	if !isFounder || location == "" || location == placement.NoArchive || c.Cache || c.plan != nil && c.plan.Steps.Loads() {
+		return false
+	}
+	const advice = "a new cluster waits for ringraft snapshot restore; to start empty, run ringraft cluster config set await-restore off"
+	hasKeys, err := n.archiveHasKeys(location)
+	switch {
+	case err != nil:
+		n.log.Warn("the archive cannot be read, and may have keys, so "+advice, "err", err)
+	case hasKeys:
+		n.log.Warn("the data directory is empty, but the archive has keys, so " + advice)
+	}
+	return hasKeys || err != nil
+}
+
+func (n *Node) archiveHasKeys(location string) (bool, error) {
+	ctx, cancel := context.WithTimeout(n.ctx, archivePatience)
+	defer cancel()
+	store, err := n.cfg.openArchive(location)
+	if err != nil {
+		return false, err
+	}
+	defer store.Close()
+	all, err := archive.OpenAll(ctx, store, archive.Keys{})
+	if errors.Is(err, archive.ErrNoArchive) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return all.HasKeys(ctx)
+}
 
 // restoringNode makes the Redis front answer LOADING meanwhile.
 type restoringNode struct{ *shard.Node }

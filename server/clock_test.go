@@ -16,7 +16,8 @@ import (
 func TestClocksJump(t *testing.T) {
 	t.Parallel()
 	var ahead atomic.Int64 // ms
-	cluster := server.NewLocal(t, server.LocalConfig{Nodes: 3, Clock: func() int64 { return time.Now().UnixMilli() + ahead.Load() }})
+	// With this hash, each step writes to both groups.
+	cluster := server.NewLocal(t, server.LocalConfig{Nodes: 3, Slots: "xxhash", Clock: func() int64 { return time.Now().UnixMilli() + ahead.Load() }})
 	c := connect(t, cluster.Endpoints())
 	for i, step := range []struct {
 		at    time.Duration // ahead of the right time

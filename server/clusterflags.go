@@ -54,6 +54,17 @@ func (c *Config) firstUsers() []access.Account {
 	return []access.Account{c.withPassword(access.Account{})}
 }
 
+// joinPassword is sent only by a node that cannot show a certificate.
+func (c *Config) joinPassword() string {
+	switch {
+	case c.Certs != "":
+		return ""
+	case c.plan != nil:
+		return c.plan.JoinPassword
+	}
+	return c.RequirePass
+}
+
 // withPassword returns the default user with RequirePass as the only secret. A new one may do everything.
 func (c *Config) withPassword(a access.Account) access.Account {
 	if a.Name == "" {

@@ -129,7 +129,7 @@ func TestNodeSaysThatItIsInsecure(t *testing.T) {
 		if err := n.Close(); err != nil {
 			t.Error(err)
 		}
-		if warned := strings.Contains(log.String(), "no encryption, no authentication"); warned != insecure {
+		if warned := strings.Contains(log.String(), "nothing is encrypted"); warned != insecure {
 			t.Errorf("with Insecure %v the log is %q", insecure, log.String())
 		}
 	}

@@ -22,6 +22,7 @@ type dashboardRule struct {
 	MaxBytes     int64  `json:"max_bytes"` // 0: no quota
 	NoFlush      bool   `json:"no_flush"`
 	NoRedelivery bool   `json:"no_redelivery"`
+	Redelivery   bool   `json:"redelivery"`
 	Compress     bool   `json:"compress"` // by the rule or the setting
 	rule.Usage
 }
@@ -30,7 +31,7 @@ func newDashboardMemory(m placement.Map, nodes []op.NodeStatus) dashboardMemory 
 	doc := dashboardMemory{Capacity: m.Capacity(), Databases: make([]int64, m.Settings.NumDatabases())}
 	for _, s := range op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes) {
 		compress := s.Compress || m.Settings.Compress
-		doc.Rules = append(doc.Rules, dashboardRule{s.Prefix, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, compress, s.Usage})
+		doc.Rules = append(doc.Rules, dashboardRule{s.Prefix, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, s.Redelivery, compress, s.Usage})
 	}
 	for _, replicas := range op.ReplicasByGroup(nodes) {
 		doc.add(replicas[0])

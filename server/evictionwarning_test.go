@@ -18,10 +18,12 @@ func TestEvictionWithoutATTLIsReportedUntilAPolicyIsChosen(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	n, err := New(Config{Groups: 1, Redis: anyPort, Admin: anyPort, MaxMemory: 4 << 20, Logger: slog.New(slog.NewTextHandler(log, nil))})
+	const levelOf150 = 60
+	n, err := open(Config{Groups: 1, Redis: anyPort, Admin: anyPort, MaxMemory: 4 << 20, Logger: slog.New(slog.NewTextHandler(log, nil))}, parts{level: levelOf150})
 	if err != nil {
 		t.Fatal(err)
 	}
+	n.start()
 	defer n.Close()
 	metrics := func() string {
 		_, text := fetch(t, "http://"+n.Admin()+"/metrics")

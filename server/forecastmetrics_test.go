@@ -20,6 +20,9 @@ func TestOneNodeReportsTheForecast(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if _, err := conn.Do("CONFIG", "SET", "maxmemory-policy", "volatile-allstrings-lru"); err != nil {
+		t.Fatal(err)
+	}
 	var keys, pairs []any
 	for i := range 2000 {
 		keys = append(keys, strconv.Itoa(i))

@@ -39,12 +39,12 @@ func (n *Node) openFronts() error {
 		open  func(net.Listener) (front, error)
 	}{
 		{"Native", func(l net.Listener) (front, error) {
-			return transport.NewServer(transport.ServerConfig{Listener: l, Handler: n.shard, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests})
+			return transport.NewServer(transport.ServerConfig{Listener: l, Handler: n.shard, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held})
 		}},
 		{"Redis", func(l net.Listener) (front, error) {
 			node, settings := n.redisParts()
 			return resp.NewServer(resp.ServerConfig{
-				Listener: l, Cluster: n.caller, Node: node, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Version: Version(), Read: n.cfg.RedisRead,
+				Listener: l, Cluster: n.caller, Node: node, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Version: Version(), Read: n.cfg.RedisRead,
 				Settings: settings, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
 				Observer: n.observer(), Stopper: stopper{n}, RedisServer: n.plannedFront(),
 				ClusterListener: n.listeners["RedisCluster"], MoreClusterListeners: n.moreClusterListeners(),
@@ -53,7 +53,7 @@ func (n *Node) openFronts() error {
 		{"Sentinel", func(l net.Listener) (front, error) { return n.openSentinel(l), nil }},
 		{"HTTP", func(l net.Listener) (front, error) {
 			return httpapi.NewServer(httpapi.Config{
-				Listener: l, Cluster: n.caller, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.MayStop, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Origins: n.cfg.HTTPOrigins, Hosts: n.cfg.knownHosts(),
+				Listener: l, Cluster: n.caller, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.MayStop, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Origins: n.cfg.HTTPOrigins, Hosts: n.cfg.knownHosts(),
 			})
 		}},
 		{"Admin", func(l net.Listener) (front, error) {

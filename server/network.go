@@ -70,7 +70,7 @@ func (n *Node) joinNetwork(fabric *peer.Fabric) (*peer.Network, error) {
 		Address: n.shard.Address,
 		Verify:  func(remote peer.Identity) error { return n.shard.Verify(remote.Node, remote.Incarnation) },
 		Handle: func(ctx context.Context, from peer.From, request []byte) ([]byte, error) {
-			return n.shard.HandleCall(ctx, shard.Caller{Node: from.Node, Incarnation: from.Incarnation, Member: from.Member}, request)
+			return n.shard.HandleCall(ctx, shard.Caller{Node: from.Node, Incarnation: from.Incarnation, Member: from.Member, Origin: from.Origin}, request)
 		},
 		Departed:      n.shard.Departed,
 		Leaving:       n.shard.DropLeases,

@@ -1,63 +1,76 @@
 package server
 
 import (
-	"io"
-	"log/slog"
-	"net"
-	"time"
+	"slices"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/transport/resp"
 )
 
-// Protected mode keeps other machines away from a Redis port while the cluster has no users. A check at the start cannot do that: a
-// cluster must run to get users. It never loses its last user, so one check per connection is enough.
+// This file has a node's choice of protected mode. access.Directory.Admit applies it at every port.
 
-const (
-	protectedAdvice = "set --requirepass, add a user, or allow everybody with --insecure"
-	// refusalTimeout bounds the write of a refusal. A new socket takes it without blocking.
-	refusalTimeout = 100 * time.Millisecond
-)
-
-type protectedListener struct {
-	net.Listener
-	anybody  func() *access.User // the user of a client that has not logged in
-	log      *slog.Logger
-	warnings stream.Throttle
+func (c *Config) checkProtectedMode() error {
+	if !slices.Contains([]string{"", "yes", "no"}, c.ProtectedMode) {
+		return invalid("ProtectedMode", c.ProtectedMode, "must be yes or no")
+	}
+	return nil
 }
 
-func (n *Node) protect(l net.Listener) net.Listener {
-	n.log.Info("protected mode: this port serves other machines only if the cluster has users", "address", l.Addr().String())
-	return &protectedListener{Listener: l, log: n.log, anybody: func() *access.User { return n.shard.Users().Anybody() }}
+func (c *Config) isUnprotected() bool {
+	return c.ProtectedMode == "no" || c.ProtectedMode == "" && c.Insecure && c.RequirePass == ""
 }
 
-func (l *protectedListener) Accept() (net.Conn, error) {
-	for {
-		conn, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		host, _, _ := net.SplitHostPort(conn.RemoteAddr().String()) // "" is not loopback
-		switch {
-		case loopback(host):
-			return conn, nil
-		case l.anybody().Unknown():
-			refuseClient(conn, "LOADING this node does not know the users of the cluster yet")
-		case l.anybody().MayAll():
-			if l.warnings.Allow() {
-				l.log.Warn("a client was refused, because the cluster has no password: "+protectedAdvice, "remote", conn.RemoteAddr())
-			}
-			refuseClient(conn, "DENIED this port is in protected mode, because the cluster has no password: "+protectedAdvice)
-		default:
-			return conn, nil
+// exposedAddresses returns those at which other machines can connect as clients without a certificate.
+func (c *Config) exposedAddresses() []string {
+	addresses := []string{c.Native, c.HTTP, c.Admin}
+	for _, port := range c.redisPorts() {
+		if !port.tls || c.RedisClientAuth != "yes" {
+			addresses = append(addresses, *port.address)
 		}
 	}
+	return slices.DeleteFunc(addresses, func(address string) bool {
+		host, _ := hostOf("", address) // the address has been checked
+		return address == "" || loopback(host)
+	})
 }
 
-// refuseClient sends an error and closes the connection. A client with TLS sees a failed handshake.
-func refuseClient(conn net.Conn, why string) {
-	defer conn.Close()
-	// If these fail, the client is gone.
-	_ = conn.SetWriteDeadline(time.Now().Add(refusalTimeout))
-	_, _ = io.WriteString(conn, "-"+why+"\r\n")
+// protect tells the node's directory of users whom to admit.
+func (n *Node) protect() error {
+	var warnings stream.Throttle
+	n.shard.Users().SetRules(access.Rules{
+		Unprotected: n.cfg.isUnprotected(),
+		Equivalent:  resp.Equivalents(),
+		Refused: func(from access.Origin) {
+			if warnings.Allow() {
+				n.log.Warn("a client was refused", "remote", from.Address, "err", access.ErrProtected)
+			}
+		},
+	})
+	exposed := n.cfg.exposedAddresses()
+	if n.cfg.isUnprotected() && len(exposed) > 0 {
+		n.log.Warn("protected mode is off: unless the cluster has a password, anyone who reaches these ports can read and change all data", "addresses", exposed)
+	}
+	if len(exposed) > 0 && n.wouldLockClientsOut() {
+		return invalid("ProtectedMode", "is not set", "the cluster has no password, and earlier releases have served other machines at %s without one: "+
+			"add --requirepass-file, or --protected-mode no to stay open, or --protected-mode yes if all such clients have certificates", exposed[0])
+	}
+	return nil
+}
+
+// wouldLockClientsOut reports whether protected mode would be new to the stored cluster, and nobody has decided about it.
+func (n *Node) wouldLockClientsOut() bool {
+	stored := n.shard.Map()
+	switch {
+	case stored.Epoch == 0, compat.At(stored.FeatureLevel).SafeDefaults, access.NeedsPassword(stored.Users):
+		return false
+	case n.cfg.ProtectedMode != "", n.cfg.isUnprotected():
+		return false
+	case n.cfg.plan != nil:
+		return n.cfg.plan.Steps.UsersMatch(stored.Users)
+	}
+	last := n.settings.lastFlags()
+	bringsPassword := n.cfg.RequirePass != "" && (len(stored.Users) == 0 || last != nil && n.passwordFlag(*last).edited)
+	return !bringsPassword
 }

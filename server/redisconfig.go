@@ -93,7 +93,7 @@ func (c *Config) checkRedisPorts() error {
 		if _, err := hostOf(port.field, address); err != nil {
 			return err
 		}
-		if c.Certs != "" || !c.exposes(port) {
+		if c.Certs != "" || !c.lacksLogin(port) {
 			continue
 		}
 		why := "there are no certificates: set requirepass, make some with ringraft cert"

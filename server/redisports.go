@@ -74,10 +74,10 @@ func (c *Config) separateRedisAddresses() (addresses []string) {
 	return addresses
 }
 
-// exposes reports whether a port would open a cluster without users to other machines, although nobody has chosen that.
-func (c *Config) exposes(p redisPort) bool {
+// lacksLogin reports whether other machines reach a port that asks for neither a password nor a certificate, although nobody has chosen that.
+func (c *Config) lacksLogin(p redisPort) bool {
 	authenticates := c.RequirePass != "" || p.tls && c.RedisClientAuth == "yes"
-	chosen := c.Insecure || c.usesNodeCertificate(p) || c.plan != nil && c.plan.AllowRemote
+	chosen := c.Insecure || c.ProtectedMode != "" || c.plan != nil && c.plan.AllowRemote
 	return !authenticates && !chosen && !loopback(p.host())
 }
 
@@ -98,9 +98,6 @@ func (n *Node) listenRedis() error {
 		}
 		*port.address = atPortOf(l, *port.address)
 		l = n.sockets.Watch(l)
-		if c.exposes(port) {
-			l = n.protect(l)
-		}
 		if port.tls {
 			l = secured.Listen(l)
 		}

@@ -87,22 +87,22 @@ func TestAnOpenRedisPortNeedsAChoice(t *testing.T) {
 		cfg  Config
 		want string
 	}{
-		"the node's TLS":      {Config{Certs: "d"}, "open"},
-		"no TLS":              {Config{Certs: "d", RedisTLS: "off"}, "protected"},
-		"a password":          {Config{Certs: "d", RedisTLS: "off", RequirePass: "p"}, "open"},
-		"insecure":            {Config{Certs: "d", RedisTLS: "off", Insecure: true}, "open"},
-		"a plain port":        {Config{Certs: "d", RedisPlain: []string{all}, RedisClientAuth: "yes"}, "protected"},
-		"another certificate": {Config{Certs: "d", RedisCert: "c", RedisKey: "k"}, "protected"},
-		"only that":           {Config{RedisCert: "c", RedisKey: "k"}, "refused"},
-		"client certificates": {Config{RedisCert: "c", RedisKey: "k", RedisCA: "a", RedisClientAuth: "yes"}, "open"},
+		"the node's TLS":         {Config{Certs: "d"}, "protected"},
+		"no TLS":                 {Config{Certs: "d", RedisTLS: "off"}, "protected"},
+		"a password":             {Config{Certs: "d", RedisTLS: "off", RequirePass: "p"}, "protected"},
+		"insecure":               {Config{Certs: "d", RedisTLS: "off", Insecure: true}, "open"},
+		"a plain port":           {Config{Certs: "d", RedisPlain: []string{all}, RedisClientAuth: "yes"}, "protected"},
+		"another certificate":    {Config{Certs: "d", RedisCert: "c", RedisKey: "k"}, "protected"},
+		"only that":              {Config{RedisCert: "c", RedisKey: "k"}, "refused"},
+		"client certificates":    {Config{RedisCert: "c", RedisKey: "k", RedisCA: "a", RedisClientAuth: "yes"}, "protected"},
+		"a password without TLS": {Config{Insecure: true, RequirePass: "p"}, "protected"},
+		"no protected mode":      {Config{Certs: "d", ProtectedMode: "no"}, "open"},
 	} {
 		test.cfg.Redis = all
 		cfg, err := test.cfg.withDefaults()
 		got := "open"
-		for _, port := range cfg.redisPorts() {
-			if cfg.exposes(port) {
-				got = "protected"
-			}
+		if !cfg.isUnprotected() {
+			got = "protected"
 		}
 		if err != nil {
 			got = "refused"
@@ -111,42 +111,4 @@ func TestAnOpenRedisPortNeedsAChoice(t *testing.T) {
 			t.Errorf("%s: %s (%v), want %s", name, got, err, test.want)
 		}
 	}
-}
-
-// remoteListener pretends that its clients are on another machine.
-type remoteListener struct{ net.Listener }
-
-type remoteConn struct{ net.Conn }
-
-func (remoteConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)} }
-
-func (l remoteListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	return remoteConn{conn}, err
-}
-
-func TestProtectedModeEndsWithTheFirstUser(t *testing.T) {
-	t.Parallel()
-	n := startReady(t, Config{Redis: anyPort})
-	l, err := net.Listen("tcp", anyPort)
-	succeed(t, err)
-	defer l.Close()
-	go func() {
-		conn, err := n.protect(remoteListener{l}).Accept()
-		if err == nil {
-			fmt.Fprintln(conn, "accepted")
-			conn.Close()
-		}
-	}()
-	expect := func(want string) {
-		t.Helper()
-		conn, err := net.Dial("tcp", l.Addr().String())
-		succeed(t, err)
-		defer conn.Close()
-		readLine(t, bufio.NewScanner(conn), want)
-	}
-	expect("-DENIED")
-	succeed(t, replies(t, n.Redis(), "ACL SETUSER root on >a-long-password +@all", "+OK +OK"))
-	soon(t, n, func() error { return replies(t, n.Redis(), "GET k", "NOAUTH") })
-	expect("accepted")
 }

@@ -7,7 +7,7 @@ const compatibleSlots = "compatible"
 
 // newClusterHash returns the hash of a cluster that this node forms.
 func (c *Config) newClusterHash() op.Hash {
-	if c.Slots == op.RedisHash.String() || c.Slots == "" && c.RedisCluster != "" {
+	if c.Slots == op.RedisHash.String() || c.Slots == "" {
 		return op.RedisHash
 	}
 	return op.XXHash

@@ -12,7 +12,6 @@ import (
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport"
 	"github.com/ringraft/ringraft/transport/caller"
-	"github.com/ringraft/ringraft/transport/peer"
 	"github.com/ringraft/ringraft/transport/resp"
 )
 
@@ -22,11 +21,7 @@ import (
 // NewWithPlan is [New] for the command redis-server. Other programs have no use for it.
 func NewWithPlan(cfg Config, plan startup.Plan) (*Node, error) {
 	cfg.plan = &plan
-	var given parts
-	if plan.NoPeerPort {
-		given.fabric = peer.NewFabric()
-	}
-	n, err := open(cfg, given)
+	n, err := open(cfg, parts{})
 	if err != nil {
 		return nil, err
 	}

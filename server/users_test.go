@@ -126,7 +126,7 @@ func lastOverRedis(t *testing.T, address string, commands []string) string {
 		var lines []string
 		for {
 			text, err := in.ReadString('\n')
-			if text = strings.TrimSuffix(text, "\r\n"); err != nil || text == end || len(lines) > 0 && (text == "+QUEUED" || strings.HasPrefix(text, "-ERR Can't execute 'echo'") || strings.HasPrefix(text, "-NOAUTH")) {
+			if text = strings.TrimSuffix(text, "\r\n"); err != nil || text == end || len(lines) > 0 && (text == "+QUEUED" || strings.HasPrefix(text, "-ERR Can't execute 'echo'") || strings.HasPrefix(text, "-NOAUTH") || strings.HasSuffix(text, "the 'echo' command")) {
 				break // after an error, the server may have closed the connection
 			}
 			lines = append(lines, text)

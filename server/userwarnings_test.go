@@ -10,10 +10,11 @@ func TestRightsByAccidentAreLogged(t *testing.T) {
 		"on ~* &* +@all db=5":                                   "",
 		"on ~* &shop:* +@all db=15":                             "has database 15",
 		"on ~* &shop:* +@all -select +select|15":                "has database 15",
-		"on ~* +@all db=5":                                      "may use the channels of all tenants",
-		"on ~shop:* +@all":                                      "is an administrator",
+		"on ~* +@all db=5":                                      "",
+		"on ~shop:* +@all":                                      "",
 		"on ~* &shop:* +@all -select +select|5" + set + "+@all": "is no longer limited to its databases",
-		"on ~* &shop:* +@read" + set + "reset on ~* +@read":     "is no longer limited to its channels",
+		"on ~* &shop:* +@read" + set + "reset on ~* +@read":     "",
+		"on ~* &shop:* +@all" + set + "&*":                      "is no longer limited to its channels",
 	} {
 		c, log := newLoggedCluster(t, 1)
 		if err := replies(t, c.Redis()[0], "CONFIG SET requirepass a-long-password"+set+rules, "+OK +OK +OK"); err != nil {

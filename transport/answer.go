@@ -30,6 +30,9 @@ type answer struct {
 }
 
 func (a *answer) Reply(res op.Result) {
+	if a.op != nil && a.conn.cfg.Held.Stalled() {
+		res = a.conn.cfg.Held.Screen(a.op, res)
+	}
 	if a.spreads {
 		op.MarkSpread(&res)
 	}

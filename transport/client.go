@@ -13,7 +13,7 @@ import (
 
 // asClient refuses operations that only nodes may send, or that the user may not do. It notes the owner of a new session.
 func (c *serverConn) asClient(req *op.Request) *op.Error {
-	if err := c.use(c.cfg.Users.Recognized(c.user, func() string { return certs.UserAt(c.conn.Conn) })); err != nil {
+	if err := c.use(c.cfg.Users.Admit(c.user, c.clientOrigin)); err != nil {
 		return err
 	}
 	if err := c.user.Spend(); err != nil {
@@ -39,12 +39,14 @@ func (c *serverConn) asClient(req *op.Request) *op.Error {
 	return op.Forbids(req.Op, c.user)
 }
 
+func (c *serverConn) clientOrigin() access.Origin { return certs.OriginOf(c.conn.Conn) }
+
 // login checks the secret, and gives the connection to the user.
 func (c *serverConn) login(o op.Login) op.Result {
 	if c.cfg.Users.Anybody().Unknown() {
 		return op.Fail(op.Unavailable("this node does not know the users of the cluster yet"))
 	}
-	u, err := c.cfg.Users.LoginFrom(context.Background(), c.conn.RemoteAddr().String(), o.Name, o.Secret)
+	u, err := c.cfg.Users.LogIn(context.Background(), c.clientOrigin(), o.Name, o.Secret)
 	switch {
 	case errors.Is(err, access.ErrBusy):
 		return op.Fail(op.Unavailable("%v", err))

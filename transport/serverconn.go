@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/origin"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
@@ -67,7 +68,7 @@ func newServerConn(s *Server, conn net.Conn) *serverConn {
 		cfg:      cfg,
 		conn:     stream.NewSocket(conn),
 		log:      cfg.Logger.With("remote", conn.RemoteAddr()),
-		user:     cfg.Users.Anybody(),
+		user:     cfg.Users.Visitor(certs.OriginOf(conn)),
 		requests: rand.IntN(usage.Measured), // so that short connections are measured, too
 		samples:  cfg.Requests.Samples(),
 	}
@@ -138,7 +139,7 @@ func (c *serverConn) read() *op.Error {
 
 // lookUp answers the lookups that have come, and reports whether there were any.
 func (c *serverConn) lookUp() bool {
-	if c.lookups == nil || !c.lookups.gather(c.frames.Unread(), c.user) {
+	if c.lookups == nil || c.cfg.Held.Stalled() || !c.lookups.gather(c.frames.Unread(), c.user) {
 		return false
 	}
 	out, ok := c.borrow(c.lookups.last)

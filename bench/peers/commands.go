@@ -112,6 +112,9 @@ func (c *cluster) flushAndLimit(ctx context.Context, bytes int) error {
 		err := conn.exchange(resp.Command("CONFIG", "SET", "maxmemory", strconv.Itoa(bytes), "maxmemory-policy", "allkeys-lru"), 1)
 		return err
 	}
+	if err := c.insist(ctx, "cluster", "config", "set", "maxmemory-policy", "allkeys-lru"); err != nil {
+		return err
+	}
 	return c.insist(ctx, "cluster", "config", "set", "max-bytes", strconv.Itoa(bytes))
 }
 

@@ -19,7 +19,7 @@ const (
 // isRingraft reports whether the system that is being measured is Ringraft, in either mode.
 func (l *lab) isRingraft() bool { return l.system == ringraft || l.system == standalone }
 
-// defaultGroups leaves the number of groups to the nodes.
+// defaultGroups is four in cluster mode without a cluster port. Otherwise it leaves the number of groups to the nodes.
 const defaultGroups = 0
 
 // startDefault starts three nodes with no flags but their names, directories and addresses.
@@ -77,6 +77,9 @@ type member struct{ tool, native, peer, resp, clusterPort, sentinel, admin strin
 
 // form starts the nodes with flags, and waits until their leaders are in place.
 func (l *lab) form(ctx context.Context, groups int, members []member, flags ...string) (*cluster, error) {
+	if groups == defaultGroups && l.system == ringraft && members[0].clusterPort == "" {
+		groups = 4
+	}
 	var peers, natives, init []string
 	for _, m := range members {
 		peers = append(peers, m.peer)

@@ -43,7 +43,7 @@ func TestCommandsReadFilesAsPeopleSaveThem(t *testing.T) {
 
 	table := file("prices.csv", "sep=;\nKey;Value;TTL\np/a;1234;1h\np/b;\xa35;\nThe end\n")
 	s.Run(t, "import", table).Check(t, console.ExitFailed, "5 lines done, 2 records stored, 1 lines failed\n", "--footer")
-	s.Run(t, "import", table, "--footer", "1").Check(t, console.ExitDone, "4 lines done, 2 records stored, 0 lines failed\n", "line 4 is not UTF-8")
+	s.Run(t, "import", table, "--footer", "1", "--merge").Check(t, console.ExitDone, "4 lines done, 2 records stored, 0 lines failed\n", "line 4 is not UTF-8")
 	s.Run(t, "get", "p/b").Check(t, console.ExitDone, "£5", "")
 	s.Run(t, "import", file("a.csv", "key,value,tll\n")).Check(t, console.ExitUsage, "0 lines done, 0 records stored, 0 lines failed\n", `has the column "tll"`)
 	s.Run(t, "import", file("a.csv", "key,note,value\nk,x,v\n"), "--ignore-other-columns").Check(t, console.ExitDone, "2 lines done, 1 records stored, 0 lines failed\n", "")

@@ -65,7 +65,7 @@ var workFaults = []fault{
 	{
 		name: "earlymessage", what: "A message is published before the commit of the writes in front of it.",
 		edits: []edit{
-			{"if (u.done || u.kind == read) && !p.holdsMessages {", "if u.done || u.kind != message {"},
+			{"if (u.done || u.kind == read && !p.ordersReads()) && !p.holdsMessages {", "if u.done || u.kind != message {"},
 			{"way, members := p.plan(units)", "p.publish(units); way, members := p.plan(units)"},
 		},
 		nets: []net{{"TestABatchHasOneCommit"}, {"TestSimOrderHoldsOnSharedConnections"}},

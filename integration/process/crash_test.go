@@ -12,7 +12,6 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/testkit/livecluster"
 	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
 	"github.com/ringraft/ringraft/op"
 )
 
@@ -93,7 +92,7 @@ func TestPausedLeaderAnswersNoOldValue(t *testing.T) {
 	c := livecluster.Start(t, 3)
 	const key = "paused"
 	c.Set(key, "old")
-	old := c.Leader(c.ClusterMap().GroupOf(testhash.Hash().SlotOf([]byte(key))))
+	old := c.Leader(c.GroupOf([]byte(key)))
 	conn := c.ConnectTo(old)
 	read := &op.Request{Level: op.Linearizable, Op: op.Get{Key: []byte(key)}}
 	if res, err := conn.Do(t.Context(), read); err != nil || string(res.Value) != "old" {

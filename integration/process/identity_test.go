@@ -218,7 +218,7 @@ func TestBadDataDirectoriesAreRefused(t *testing.T) {
 		},
 		"a newer format": {
 			change: func(t *testing.T, dir string) {
-				replaceIn(t, filepath.Join(dir, "identity.json"), `"format": 1`, `"format": 3`)
+				replaceIn(t, filepath.Join(dir, "identity.json"), `"format": 2`, `"format": 3`)
 			},
 			reason: "written in a newer format: 3, this program knows 2",
 		},

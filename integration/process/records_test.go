@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -142,7 +141,7 @@ func firstBytes(path string) ([]byte, error) {
 func keysByGroup(m placement.Map, records map[string][]byte) map[uint64][][]byte {
 	groups := map[uint64][][]byte{}
 	for key := range maps.Keys(records) {
-		group := m.GroupOf(testhash.Hash().SlotOf([]byte(key)))
+		group := m.GroupOf(m.SlotOf([]byte(key)))
 		groups[group] = append(groups[group], []byte(key))
 	}
 	return groups

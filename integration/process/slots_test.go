@@ -105,18 +105,14 @@ func slotFlags(t *testing.T) map[string][]string {
 	return flags
 }
 
-func TestOldClientsUseNewClustersOfMakeRunAndCompose(t *testing.T) {
+func TestOldClientsUseNewClustersWithCompatibleSlots(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
 	old := cluster.ProgramAt(t, release120)
-	for name, flags := range slotFlags(t) {
-		t.Run(name, func(t *testing.T) {
-			c := livecluster.Start(t, 1, flags...)
-			runAt(c, old, true, "", "set", "{user}:name", "ann")
-			c.Want("{user}:name", "ann")
-			runAt(c, old, true, "{user}:name", "scan", "{user}:") // the client computes the slot
-		})
-	}
+	c := livecluster.Start(t, 1, "--groups", "4", "--resp-cluster", "127.0.0.1:0", "--slots", "compatible")
+	runAt(c, old, true, "", "set", "{user}:name", "ann")
+	c.Want("{user}:name", "ann")
+	runAt(c, old, true, "{user}:name", "scan", "{user}:") // the client computes the slot
 }
 
 // Release 1.3.0 has formed these clusters with Redis's slots.

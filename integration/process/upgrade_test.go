@@ -23,6 +23,7 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/suite"
 	"github.com/ringraft/ringraft/internal/testkit/workload"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
 )
 
 var beforeFlag = flag.String("before", "HEAD^", "the `COMMIT` whose program a rolling upgrade begins with")
@@ -108,6 +109,11 @@ type fullCache struct {
 func fillCache(c *livecluster.Cluster) *fullCache {
 	if err := c.Client.SetConfig(c.T.Context(), "max-bytes", "4MiB"); err != nil {
 		c.T.Fatal(err)
+	}
+	if c.ClusterMap().Settings.Policy() == rule.NoEviction {
+		if err := c.Client.SetConfig(c.T.Context(), "maxmemory-policy", "volatile-allstrings-lru"); err != nil {
+			c.T.Fatal(err)
+		}
 	}
 	cache := &fullCache{cluster: c}
 	cache.add(250)

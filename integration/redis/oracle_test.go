@@ -103,7 +103,7 @@ func TestRedisDifferences(t *testing.T) {
 		{"SELECT 1", "+OK"},
 		{"SET k v", "+OK"},
 		{"SELECT 0", "+OK"},
-		{"GET @db1:k", "$1\r\nv"}, // as other clients name it
+		{"GET @db1:k", "-ERR key: has the prefix of database 1"},
 		{"KEYS *", "*0"},
 		{"DBSIZE", ":0"},
 		{"RPUSH l a", ":1"},

@@ -59,6 +59,12 @@ func startWithSentinels(t *testing.T, flags ...string) *dev {
 
 func (d *dev) start(t *testing.T, flags ...string) {
 	t.Helper()
+	choosesGroups := func(flag string) bool {
+		return slices.Contains([]string{"--groups", "--sentinel-port", "--resp-cluster-port", "--cache"}, flag)
+	}
+	if !slices.ContainsFunc(flags, choosesGroups) {
+		flags = append(flags, "--groups", "4") // so that requests cross groups
+	}
 	d.Start(t, patience, cluster.Program(t), append(flags, "--nodes", strconv.Itoa(d.nodes))...)
 }
 

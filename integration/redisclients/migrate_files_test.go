@@ -88,7 +88,9 @@ func TestMigrateResumesAnInterruptedImport(t *testing.T) {
 	c, file := d.client(t, 1), writeFile(t, filepath.Join(t.TempDir(), "pipe"), bytes.Repeat([]byte("*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n"), 100_000))
 	first := d.ringraft(t, "import", file)
 	eventually(t, "it has begun", func() error { return c.Get(t.Context(), "n").Err() })
-	if first.Kill(); c.Exists(t.Context(), "@db15:ringraft:migration").Val() == 1 { // else it was too fast
+	first.Kill()
+	progress := c.Eval(t.Context(), "redis.call('select', 15) return redis.call('exists', 'ringraft:migration')", nil)
+	if progress.Val() == int64(1) { // else it was too fast
 		d.ringraft(t, "import", file).ends(0)
 	}
 	if got := c.Get(t.Context(), "n").Val(); got != "100000" {

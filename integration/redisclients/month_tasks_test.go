@@ -1,6 +1,7 @@
 package redisclients
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -65,7 +66,7 @@ func (m *month) upgrade() {
 		m.awaitHealth()
 		allProceed(m.t, m.jobs())
 	}
-	m.run("cluster", "upgrade")
+	m.run("cluster", "upgrade", "--maxmemory-policy", cmp.Or(m.settings["maxmemory-policy"], "volatile-allstrings-lru"))
 	if m.witness {
 		m.convertToWitness(m.master())
 	}

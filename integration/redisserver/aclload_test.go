@@ -12,7 +12,7 @@ func TestACLLoadReplacesTheUsers(t *testing.T) {
 	s.write("users.acl", admin+"user gone on >x\nuser app on >x ~* +@all\n")
 	p := s.start("--aclfile users.acl").ready().prints("a short password")
 	s.expect("AUTH pw => OK", "ACL SETUSER unsaved on => OK", "ACL SETUSER app off => OK")
-	for content, refusal := range map[string]string{admin + "user new on\nuser app typo\n": "users.acl:3: Syntax error", "": "protected mode"} {
+	for content, refusal := range map[string]string{admin + "user new on\nuser app typo\n": "users.acl:3: Syntax error"} {
 		s.write("users.acl", content)
 		s.expect("AUTH pw => OK", "ACL LOAD => "+refusal, "ACL USERS => [app default gone unsaved]")
 	}

@@ -141,7 +141,7 @@ func TestAConfigurationWithoutPersistenceLearnsOfTheCache(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.write("input", "save \"\"\nappendonly no\n")
-	s.start("-").ready().prints("values do reach the disk")
+	s.start("-").ready().prints("emptied at the exit")
 	s.expect("CONFIG GET on-data-loss => wait", "CONFIG GET maxmemory-policy => noeviction")
 	cache := newSite(t)
 	cache.start("--cache --maxmemory 64mb").ready()

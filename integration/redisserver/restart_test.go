@@ -69,7 +69,7 @@ func TestANodeThatJoinsKeepsTheClustersUsersAndSettings(t *testing.T) {
 	second.env = []string{"RINGRAFT_ID=n2", "RINGRAFT_NATIVE=127.0.0.1:0", "RINGRAFT_PEER=127.0.0.1:" + second.ports.Next(), "RINGRAFT_JOIN=" + peer}
 	second.write("users.acl", fileUsers)
 	for range 2 {
-		p := second.start(fileSettings).ready()
+		p := second.start(fileSettings + " --masterauth new").ready()
 		first.expectClusterChanges()
 		second.expectClusterChanges()
 		p.stop(os.Kill)

@@ -175,8 +175,8 @@ func TestClientsMayHaveACertificate(t *testing.T) {
 			if err := errors.Join(near, far); (err == nil) != (test.refused == "") || err != nil && !strings.Contains(err.Error(), test.refused) {
 				t.Fatalf("err = %v, want %q", err, test.refused)
 			}
-			if test.refused == "" && UserAt(conn) != test.user {
-				t.Errorf("user %q, want %q", UserAt(conn), test.user)
+			if test.refused == "" && OriginOf(conn).User != test.user {
+				t.Errorf("user %q, want %q", OriginOf(conn).User, test.user)
 			}
 		})
 	}

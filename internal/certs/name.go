@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -63,15 +64,20 @@ func NameOf(cert *x509.Certificate) Name {
 	return name
 }
 
-// UserAt returns the user at the other end of a connection, or "". The connection must have the
-// configuration of [Directory.Server], which verifies the certificate.
-func UserAt(conn net.Conn) string {
-	c, ok := conn.(interface{ ConnectionState() tls.ConnectionState })
-	if !ok {
-		return ""
+// OriginOf returns what a client's connection shows of its other end. One with TLS must have the configuration of [Directory.Server] or
+// [Port], which verifies the certificate.
+func OriginOf(conn net.Conn) access.Origin {
+	address := conn.RemoteAddr()
+	tcp, isTCP := address.(*net.TCPAddr)
+	from := access.Origin{Address: fmt.Sprint(address), Local: !isTCP || tcp.IP.IsLoopback()}
+	secured, hasTLS := conn.(interface{ ConnectionState() tls.ConnectionState })
+	if !hasTLS {
+		return from
 	}
-	if state := c.ConnectionState(); len(state.VerifiedChains) > 0 {
-		return NameOf(state.PeerCertificates[0]).User
+	state := secured.ConnectionState()
+	if len(state.VerifiedChains) > 0 {
+		from.Certified = true
+		from.User = NameOf(state.PeerCertificates[0]).User
 	}
-	return ""
+	return from
 }

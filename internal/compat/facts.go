@@ -86,7 +86,7 @@ type Facts struct {
 	LostRemovals      bool `since:"61"` // a part whose decision is lost also removes the keys in its lists, and ends load leases
 	LeanParts         bool `since:"61"` // a prepared part has no copy of a value whose deadline alone changes
 	Heads             bool `since:"61"` // the operation InspectHead, and ReadEvents with a limit of 0
-	WholeReplies      bool `since:"61"` // the switch WholeReplies
+	SafeDefaults      bool `since:"61"` // the switch SafeDefaults, noeviction in a new cluster, and the rule option redelivery
 	LoansByUse        bool `since:"61"` // leaders report when their records were used, and the groups with the oldest ones give way
 }
 

@@ -12,7 +12,7 @@ type Switches struct {
 	LongRecords  bool
 	Tenants      bool
 	LenientLocks bool
-	WholeReplies bool
+	SafeDefaults bool
 }
 
 // Switches returns the switches that groups turn on at this level.
@@ -27,6 +27,6 @@ func (f *Facts) Switches() Switches {
 		LongRecords:  f.Transfers,
 		Tenants:      f.Tenants,
 		LenientLocks: f.LenientLocks,
-		WholeReplies: f.WholeReplies,
+		SafeDefaults: f.SafeDefaults,
 	}
 }

@@ -35,7 +35,7 @@ func Change(before, after access.Account) (warnings []string) {
 	}
 	warnIf(before.LimitsDatabases() && !after.LimitsDatabases(), "is no longer limited to its databases")
 	warnIf(before.OwnChannels && !slices.Contains(before.Channels, "*") && !after.OwnChannels, "is no longer limited to its channels")
-	warnIf(limitsCommands(before) && len(after.Commands) == 0, "has lost its rules for commands, and may use all protocols")
+	warnIf(limitsCommands(before) && len(after.Commands) == 0, "has lost its rules for commands")
 	warnIf(losesLimit(before.Limits, after.Limits), "has lost a limit on connections, memory, requests or scripts")
 	warnIf(!exceedsPrefixes(before) && exceedsPrefixes(after), "is an administrator, so its key prefixes do not limit it")
 	known := Risks(before)

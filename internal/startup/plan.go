@@ -22,8 +22,10 @@ type Plan struct {
 	Front Front
 	// AllowRemote lets the Redis and Sentinel ports listen on any address: the Steps require a login, or the operator has chosen it.
 	AllowRemote bool
-	// NoPeerPort and NoNativePort keep these ports closed. The cluster map still has their addresses.
-	NoPeerPort, NoNativePort bool
+	// NoNativePort keeps that port closed. The cluster map still has its address.
+	NoNativePort bool
+	// JoinPassword admits a node without a certificate to a cluster with a password.
+	JoinPassword string
 	// NodeSettings replace what CONFIG SET has saved on this node, if they differ from the last start.
 	NodeSettings map[string]int64
 	// Listening is called when the ports are open, and Serving when the Steps are done.
@@ -37,6 +39,8 @@ type Front struct {
 	// Renamed has the new names of commands, or "" for those that clients cannot use. All are in lower case.
 	Renamed    map[string]string
 	Directives Directives
+	// AllChannels is acl-pubsub-default allchannels.
+	AllChannels bool
 }
 
 // Directives are those of redis.conf that are no settings of the cluster or the node. redisconf.Runtime documents the methods.

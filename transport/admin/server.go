@@ -103,17 +103,18 @@ func NewServer(cfg Config) *httpserver.Server {
 	return s
 }
 
-// forUsers serves users who have an ability, if the cluster has users.
+// forUsers serves those whom the directory admits, if they have an ability.
 func forUsers(users *access.Directory, needed access.Ability, serve http.HandlerFunc) http.HandlerFunc {
 	return func(out http.ResponseWriter, r *http.Request) {
-		u := users.Anybody()
+		from := certs.OriginOf(r.Context().Value(connKey{}).(net.Conn))
+		u := users.Visitor(from)
 		if u.Unknown() {
 			http.Error(out, "this node does not know the users of the cluster yet", http.StatusServiceUnavailable)
 			return
 		}
 		if name, secret, named := r.BasicAuth(); named && !u.MayAll() {
 			var err error
-			switch u, err = users.LoginFrom(r.Context(), r.RemoteAddr, name, secret); {
+			switch u, err = users.LogIn(r.Context(), from, name, secret); {
 			case errors.Is(err, access.ErrBusy):
 				http.Error(out, err.Error(), http.StatusTooManyRequests)
 				return
@@ -122,10 +123,14 @@ func forUsers(users *access.Directory, needed access.Ability, serve http.Handler
 				return
 			}
 		}
-		u = users.Recognized(u, func() string { return certs.UserAt(r.Context().Value(connKey{}).(net.Conn)) })
+		u = users.Admit(u, func() access.Origin { return from })
 		switch {
+		case u.Barred():
+			askForLogin(out, access.ErrProtected.Error())
 		case u.Name() == "" && !u.MayAll():
 			askForLogin(out, "this cluster has users: send a name and a secret")
+		case !u.Observes():
+			http.Error(out, "the ACL rules of this user forbid INFO, or limit it to Redis", http.StatusForbidden)
 		case !u.May(needed):
 			http.Error(out, "this is for administrators", http.StatusForbidden)
 		default:

@@ -229,6 +229,8 @@ func TestBrowserIsAskedAgainAfterAWrongSecret(t *testing.T) {
 	wrong, _ := access.NewSecret()
 	out, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", http.NoBody)
 	r.SetBasicAuth("ops", wrong)
+	conn, _ := net.Pipe()
+	r = r.WithContext(context.WithValue(t.Context(), connKey{}, conn))
 	forUsers(users, 0, dashboard)(out, r)
 	if out.Code != 401 || out.Header().Get("WWW-Authenticate") == "" {
 		t.Errorf("status %d, %v; want 401 with WWW-Authenticate", out.Code, out.Header())

@@ -72,7 +72,7 @@ func (c *call) readReserved(ctx context.Context, o op.Read, opts caller.Options)
 	}
 	res := c.server.cfg.Cluster.Do(ctx, o, trying)
 	if !lacks {
-		return res
+		return c.server.cfg.Held.Screen(o, res)
 	}
 	err := account.Await(answerCopies * size)
 	if budget.IsFinal(err) { // the answer may not be JSON
@@ -81,7 +81,7 @@ func (c *call) readReserved(ctx context.Context, o op.Read, opts caller.Options)
 	if err != nil {
 		return op.Fail(op.Unavailable("%v", err))
 	}
-	return c.server.cfg.Cluster.Do(ctx, o, opts)
+	return c.server.cfg.Held.Screen(o, c.server.cfg.Cluster.Do(ctx, o, opts))
 }
 
 // countedCluster is cluster for a call whose reads can return long values. These run one at a time.

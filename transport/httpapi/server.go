@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/helddeadline"
 	"github.com/ringraft/ringraft/internal/httpserver"
 	"github.com/ringraft/ringraft/internal/reqlog"
 	"github.com/ringraft/ringraft/internal/stream"
@@ -36,6 +37,8 @@ type Config struct {
 	Logger  *slog.Logger // nil: slog.Default
 	// Memory limits the memory of all clients of the node together. nil is no limit.
 	Memory *budget.Budget
+	// Held refuses keys that only a stalled move from Redis keeps alive. It may be nil.
+	Held *helddeadline.Guard
 
 	// Requests gets what is notable about requests. nil is a log of this server alone.
 	Requests *reqlog.Log

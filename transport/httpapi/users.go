@@ -27,20 +27,18 @@ func (c *call) user() (*access.User, *problem) {
 
 func (c *call) identify() (*access.User, *problem) {
 	name, secret, named := c.request.BasicAuth()
-	anybody := c.server.cfg.Users.Anybody()
+	from := certs.OriginOf(c.client.Conn)
+	visitor := c.server.cfg.Users.Visitor(from)
 	switch {
-	case anybody.MayAll(), anybody.Unknown():
-		return anybody, nil
+	case visitor.MayAll(), visitor.Unknown():
+		return visitor, nil
 	case !named:
-		if u := c.server.cfg.Users.Recognized(anybody, func() string { return certs.UserAt(c.client.Conn) }); u != anybody {
-			return u, nil
-		}
-		return nil, &problem{status: http.StatusUnauthorized, kind: "unauthorized", field: "Authorization", detail: "this cluster has users: send a name and a secret"}
+		return c.withoutLogin(visitor, from)
 	}
 	if !c.server.cfg.Users.Has(name) { // the header ends the name at its first colon
 		name = strings.ReplaceAll(name, "%3A", ":")
 	}
-	u, err := c.server.cfg.Users.LoginFrom(c.request.Context(), c.request.RemoteAddr, name, secret)
+	u, err := c.server.cfg.Users.LogIn(c.request.Context(), from, name, secret)
 	switch {
 	case errors.Is(err, access.ErrBusy):
 		return nil, tooBusy(err.Error())
@@ -48,4 +46,17 @@ func (c *call) identify() (*access.User, *problem) {
 		return nil, &problem{status: http.StatusUnauthorized, kind: "unauthorized", field: "Authorization", detail: err.Error()}
 	}
 	return u, nil
+}
+
+// withoutLogin returns the user of the client's certificate.
+func (c *call) withoutLogin(visitor *access.User, from access.Origin) (*access.User, *problem) {
+	u := c.server.cfg.Users.Admit(visitor, func() access.Origin { return from })
+	if u.Name() != "" {
+		return u, nil
+	}
+	detail := "this cluster has users: send a name and a secret"
+	if u.Barred() {
+		detail = access.ErrProtected.Error()
+	}
+	return nil, &problem{status: http.StatusUnauthorized, kind: "unauthorized", field: "Authorization", detail: detail}
 }

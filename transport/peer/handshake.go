@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/sys/fields"
 )
@@ -37,6 +38,7 @@ type Identity struct {
 type From struct {
 	Identity
 	Member bool // it is of our cluster and has been verified
+	Origin access.Origin
 }
 
 func (i Identity) validate() error {
@@ -174,7 +176,10 @@ func (n *Network) receive(s *stream) (From, purpose, error) {
 	if writeErr := writeIntroduction(s, kindWelcome, answer); err == nil {
 		err = writeErr
 	}
-	return From{Identity: remote.identity, Member: member}, remote.purpose, err
+	_, onFabric := n.cfg.Listener.(*memoryListener) // it has only nodes of this process
+	origin := certs.OriginOf(s.Conn)
+	origin.Certified = proof.secured && proof.problem == nil || onFabric
+	return From{Identity: remote.identity, Member: member, Origin: origin}, remote.purpose, err
 }
 
 // limits returns how many bytes a request and an answer may have. The limits are small unless the

@@ -55,7 +55,7 @@ func TestMembership(t *testing.T) {
 				_, err := a.Call(t.Context(), "b", nil)
 				wantError(t, err, test.call)
 				if err == nil {
-					if from := <-calls; from != (From{Identity: test.a, Member: test.member}) {
+					if from := <-calls; from.Identity != test.a || from.Member != test.member {
 						t.Errorf("the call comes from %+v", from)
 					}
 				}

@@ -24,6 +24,13 @@ type tenancy struct {
 	admin *testClient
 }
 
+// wantSecrets checks that the keys in databases 0 and 3 are still there.
+func (x tenancy) wantSecrets() {
+	x.Helper()
+	x.admin.want("EXISTS secret", ":1")
+	x.admin.want("EVAL redis.call('select',3)return(redis.call('exists','secret')) 0", ":1")
+}
+
 func forEachTenancy(t *testing.T, test func(tenancy)) {
 	t.Parallel()
 	for db, rule := range map[int]string{5: "-select +select|5", 700: "db=700"} {
@@ -34,7 +41,7 @@ func forEachTenancy(t *testing.T, test func(tenancy)) {
 			_, x.addr = startServer(t, ServerConfig{Node: x.node, Users: x.node.Users()})
 			x.admin = dial(t, x.addr)
 			for _, line := range []string{
-				"MSET secret 1 @db3:secret 1", "ACL SETUSER ops on nopass ~* &* +@all", "AUTH ops x", "ACL SETUSER site on nopass ~* &* +@all " + rule,
+				"SELECT 3", "SET secret 1", "SELECT 0", "SET secret 1", "ACL SETUSER ops on nopass ~* &* +@all", "AUTH ops x", "ACL SETUSER site on nopass ~* &* +@all " + rule,
 			} {
 				x.admin.want(line, "+OK")
 			}
@@ -139,7 +146,7 @@ func TestATenantHearsOnlyOfItsOwnKeys(t *testing.T) {
 		tracker.do("HELLO 3")
 		tracker.want("CLIENT TRACKING ON BCAST PREFIX {k}", "+OK")
 		x.admin.want("SET {k}secret 1", "+OK")
-		x.admin.want("SET @db3:{k}secret 1", "+OK")
+		x.admin.want("EVAL redis.call('select',3)return(redis.call('set','{k}secret',1)) 0", "+OK")
 		x.connect().want("SET {k}own 1", "+OK")
 		subscriber.gets(fmt.Sprintf("[pmessage * __keyevent@%d__:set {k}own]", x.db))
 		tracker.gets("[invalidate [{k}own]]")
@@ -159,7 +166,7 @@ func TestATenantFlushesItsDatabaseAtOnce(t *testing.T) {
 		c.want("SET k v", "+OK")
 		c.want("FLUSHDB", "+OK")
 		c.want("GET k", "nil")
-		x.admin.want("EXISTS secret @db3:secret", ":2")
+		x.wantSecrets()
 		if !flushed.Load() {
 			x.Error("the keys were deleted one by one")
 		}
@@ -176,7 +183,7 @@ func TestATenantFlushesOnlyItsDatabaseInTransactions(t *testing.T) {
 		}
 		c.want("EVAL return(redis.pcall('flushdb')) 0", "+OK")
 		c.wantPrefix("EVAL return(redis.pcall('flushall')) 0", "-NOPERM")
-		x.admin.want("EXISTS secret @db3:secret", ":2")
+		x.wantSecrets()
 	})
 }
 
@@ -224,7 +231,7 @@ func TestRulesChooseDatabases(t *testing.T) {
 	c.want("AUTH u x", "+OK")
 	c.want("GEOADD g 1 1 k", ":1")
 	for _, line := range []string{"GET @db3:k", "SORT g BY @db3:*", "GEORADIUS g 1 1 1 km STORE @db3:k", "RR.LOCK @db3:k 10", "RR.FENCED l 1 SET @db3:k v"} {
-		c.wantPrefix(line, "-NOPERM")
+		c.wantPrefix(line, "-ERR key: has the prefix of database 3")
 	}
 }
 

@@ -49,9 +49,11 @@ func TestRulesAreEnforced(t *testing.T) {
 		{"~* &news &a:* +@all", "PUBLISH news x,PSUBSCRIBE a:b*", "PUBLISH news2 x,SUBSCRIBE k,PSUBSCRIBE news*," + script + "publish k x"},
 		{"~* resetchannels +@all", "GET k", "PUBLISH k x"},
 		{"%R~k* ~a*,+get,+set", "GET k,SET a v", "SET k v,DEL a"},
-		{"~k*,+@read", "GET k,PING", "SET k v"},
-		{"~k* +@read +@write,-del", "SET k v,PING", "DEL k,KEYS *,CONFIG GET x," + script + "get k"},
-		{"+@all,-del", "SET k v,ACL USERS", "DEL k"},
+		{"~k*,+@read", "GET k", "SET k v,PING"},
+		{"~k* +@read +@write,-del", "SET k v,KEYS *", "DEL k,PING,CONFIG GET x," + script + "get k"},
+		{"+@all,-del", "PING", "SET k v,DEL k"},
+		{"~k* +@all", "SET k v", "SET other v,PUBLISH k x"},
+		{"~* +@all -@dangerous", "SET k v", "FLUSHALL,KEYS *,PSUBSCRIBE *"},
 	} {
 		admin.want("ACL SETUSER u reset on >"+secret, "+OK")
 		for rules := range strings.SplitSeq(tt.rules, ",") {

@@ -57,7 +57,7 @@ func TestErrorsNameAKeyAsItsClientDoes(t *testing.T) {
 		"XREADGROUP GROUP @db1:g c BLOCK 1 STREAMS KEY >": noKeyOrGroup + " in XREADGROUP with GROUP option",
 	}
 	c := connect(t, newTestNode(t))
-	for _, tc := range []struct{ db, key string }{{"1", "s"}, {"12", "@db1:s"}, {"0", "@db1:s"}} {
+	for _, tc := range []struct{ db, key string }{{"1", "s"}, {"12", "@db1:s"}, {"0", "s"}} {
 		c.want("SELECT "+tc.db, "+OK")
 		c.do("XADD " + tc.key + " * f v")
 		for line, want := range replies {
@@ -116,8 +116,38 @@ func TestFlushesKeepWhatRulesProtect(t *testing.T) {
 			}
 		}
 		c := connect(t, node)
-		c.want(`MSET  v job:1 v job:log:1 v @db1:k v @db2:job:1 v`, "+OK")
+		c.want(`MSET  v job:1 v job:log:1 v`, "+OK")
+		c.want("EVAL redis.call('select',1)redis.call('set','k','v')redis.call('select',2)return(redis.call('set','job:1','v')) 0", "+OK")
 		c.want(flush, "+OK")
-		c.want(`MGET  job:1 job:log:1 @db1:k @db2:job:1`, want) // the first key is empty
+		c.want("EVAL local\tc,a=redis.call;a=c('mget','','job:1','job:log:1')c('select',1)a[4]=c('get','k')c('select',2)a[5]=c('get','job:1')return(a) 0", want)
 	}
+}
+
+func TestDatabase0CannotNameTheKeysOfAnother(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	node.look = func(op.Lookup) bool { return true } // for bursts of reads
+	zero, one := connect(t, node), connect(t, node)
+	one.want("SELECT 1", "+OK")
+	one.want("MSET token private @db1:token other", "+OK")
+	zero.want("RPUSH list token", ":1")
+	zero.want("GEOADD places 1 1 here", ":1")
+	const refusal = "has the prefix of database 1"
+	for _, line := range []string{
+		"GET @db1:token", "MGET list @db1:token", "SET @db1:token forged", "DEL @db1:token", "RENAME list @db1:token", "WATCH @db1:token",
+		"SORT list BY nosort GET @db1:*", "SORT list ALPHA STORE @db1:token", "GEORADIUS places 1 1 1 km STORE @db1:token",
+		"ZUNIONSTORE to 1 @db1:token", "BLPOP @db1:token 1", "XREAD STREAMS @db1:token 0", "EVAL return(redis.call('get',KEYS[1])) 1 @db1:token",
+	} {
+		if got := zero.do(line); !strings.Contains(got, refusal) {
+			t.Errorf("%s: %s", line, got)
+		}
+	}
+	for _, line := range []string{"MOVE @db1:token 0", "COPY token @db1:token DB 0 REPLACE"} {
+		if got := one.do(line); !strings.Contains(got, refusal) {
+			t.Errorf("%s in database 1: %s", line, got)
+		}
+	}
+	zero.want("MSET @db0:k @db1:token @db16:k v @db1 v", "+OK")
+	zero.want("PUBLISH @db1:channel m", ":0")
+	one.want("MGET token @db1:token", "[private other]")
 }

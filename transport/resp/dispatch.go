@@ -41,7 +41,10 @@ func (c *conn) dispatchNext() error {
 	if answered > 0 {
 		return nil
 	}
-	c.input.Trusted = c.session.User().MayAll() || c.session.User().Name() != ""
+	if !c.session.IsAdmitted() { // the TLS handshake may have shown a certificate
+		_ = c.recognizeUser() // claimPlace repeats a refusal
+	}
+	c.input.Trusted = c.session.IsAdmitted()
 	args, err := c.readCommand()
 	if shortage, skipped := errors.AsType[*budget.Shortage](err); skipped {
 		c.session.DropQueue()
@@ -78,7 +81,7 @@ func (c *conn) reserveArguments(p budget.Purpose) error {
 
 // lookUp answers the reads that come next, and returns how many.
 func (c *conn) lookUp() int {
-	if c.pipeline.Pending() || c.held.any() {
+	if c.pipeline.Pending() || c.held.any() || c.screensKeys() {
 		return 0
 	}
 	c.session.UpdateLevel()
@@ -112,7 +115,7 @@ func (c *conn) dispatch(args [][]byte) {
 	if c.held.any() && !joinsHeldReplies(cmd) {
 		c.releaseReplies()
 	}
-	q, accepted := c.accept(cmd, args, new(arrival))
+	q, accepted := c.accept(cmd, args, &arrival{screens: c.screensKeys()})
 	if !accepted {
 		return
 	}
@@ -134,8 +137,9 @@ func (c *conn) dispatch(args [][]byte) {
 
 // arrival has the clocks for commands that were read together, and are accepted without a wait. Each is read at its first use.
 type arrival struct {
-	uptime time.Duration
-	now    int64 // ms since the Unix epoch
+	uptime  time.Duration
+	now     int64 // ms since the Unix epoch
+	screens bool  // see screensKeys
 }
 
 // accept returns the request of a command that may run. Otherwise it refuses the command.
@@ -152,7 +156,7 @@ func (c *conn) accept(cmd *command.Spec, args [][]byte, at *arrival) (q command.
 	if c.session.ClusterPort && cmd.Has(command.Script) {
 		q.Cluster = c.router.newScriptRules()
 	}
-	if err := c.admit(q, args); err != nil {
+	if err := c.admit(q, args, at); err != nil {
 		c.refuse(q, err)
 		return q, false
 	}
@@ -172,7 +176,7 @@ func (c *conn) accept(cmd *command.Spec, args [][]byte, at *arrival) (q command.
 }
 
 // admit returns why a command must not run, or nil. It gives the keys the prefix of their database. args include the command's name.
-func (c *conn) admit(q command.Request, args [][]byte) error {
+func (c *conn) admit(q command.Request, args [][]byte, at *arrival) error {
 	if !command.Fits(q.Arity, len(args)) {
 		return c.wrongArity(q)
 	}
@@ -199,6 +203,9 @@ func (c *conn) admit(q command.Request, args [][]byte) error {
 		reason, object := deniedObject(q, c.session.User())
 		c.logDenial(reason, object, wire.ErrorOf(err))
 		return wire.ErrorOf(err)
+	}
+	if at.screens {
+		return c.refuseOverdue(q)
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func reset(c *conn, _ command.Request, r *wire.Reply) error {
 	c.unsubscribeAll()
 	c.endTracking()
 	c.session.Reset(c.port.defaults)
-	_ = c.session.LogIn(c.server.cfg.Users.Anybody()) // that user has no limit
+	_ = c.session.LogIn(c.server.cfg.Users.Visitor(c.clientOrigin())) // that user has no limit
 	c.setProto(2)
 	r.Proto = 2
 	r.Simple("RESET")
@@ -108,6 +108,9 @@ func hello(c *conn, q command.Request, r *wire.Reply) error {
 		default:
 			return wire.Error("ERR Syntax error in HELLO option '" + wire.Excerpt(args[0]) + "'")
 		}
+	}
+	if c.session.User().Barred() {
+		return c.deny()
 	}
 	if name != nil {
 		c.session.Relabel(func(l *session.Label) { l.Name = string(name) })

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -60,18 +61,25 @@ func TestFlushAllKeepsOnlyAProtectedDatabase(t *testing.T) {
 	t.Parallel()
 	for protected, want := range map[int]string{1: "[v nil nil]", 16: "[nil v nil]"} {
 		node := newTestNode(t)
+		changeAndWait(t, node, op.SetConfig{Name: "databases", Value: "1024"})
 		protect := op.SetRule{Rule: rule.Rule{Prefix: string(database.Prefix(protected)), NoFlush: true}}
 		if res := within(t, node.Node).Do(t.Context(), protect, caller.Options{User: access.System}); res.Err != nil {
 			t.Fatal(res.Err)
 		}
 		c := connect(t, node)
-		read := "MGET"
-		for _, db := range []int{1, 16, 17} {
-			key := string(database.Key(db, []byte("k")))
-			c.want("SET "+key+" v", "+OK")
-			read += " " + key
+		databases := []string{"1", "16", "17"}
+		for _, db := range databases {
+			c.want("SELECT "+db, "+OK")
+			c.want("SET k v", "+OK")
 		}
 		c.want("FLUSHALL", "+OK")
-		c.want(read, want)
+		var left []string
+		for _, db := range databases {
+			c.want("SELECT "+db, "+OK")
+			left = append(left, c.do("GET k"))
+		}
+		if got := fmt.Sprint(left); got != want {
+			t.Errorf("with database %d protected, %s is left; want %s", protected, got, want)
+		}
 	}
 }

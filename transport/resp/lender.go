@@ -199,7 +199,7 @@ func (l *lender) dispatchNext(at *arrival) (found, simple bool) {
 		return false, false
 	}
 	cmd := c.server.catalog.Find(args[0])
-	if cmd == nil || !c.server.table[cmd.ID].isSimple() || c.session.Tracking != nil { // a tracked step may block
+	if cmd == nil || !c.server.table[cmd.ID].isSimple() || c.session.Tracking != nil || c.screensKeys() { // these may block
 		return true, false
 	}
 	c.input.Accept(args, size)

@@ -216,7 +216,8 @@ func TestFlushDBRemovesDeliveriesAndMediaTypesOfItsDatabase(t *testing.T) {
 		for db := range command.DB(2) {
 			key := db.Key([]byte("k"))
 			name := op.NewDeliverySource(n.ID(), 0).Name(uint64(db)) // that of an unknown node would be put back after a second
-			c.want("RPUSH "+string(key)+" a b", ":2")
+			c.want(fmt.Sprint("SELECT ", db), "+OK")
+			c.want("RPUSH k a b", ":2")
 			n.Do(op.Request{Op: op.Pop{Element: op.Element{Key: key, Name: []byte("lpop")}, Delivery: name}})
 			n.Do(op.Request{Op: op.Set{Key: testhash.Hash().MediaKey(key)}})
 			attached[string(testhash.Hash().DeliveryKey(key, name))], attached[string(testhash.Hash().MediaKey(key))] = db, db

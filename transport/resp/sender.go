@@ -31,6 +31,8 @@ func (s sender) Ending() bool    { return s.conn.socket.Ending() }
 func (s sender) Closed() bool    { return s.conn.ctx.Err() != nil }
 func (s sender) Close()          { s.conn.Close() }
 
+func (s sender) HasInput() bool { return len(s.conn.input.Unread()) > 0 || s.conn.socket.Waiting() }
+
 func (s sender) RouteBlocked(key []byte) (changed <-chan struct{}, err error) {
 	return s.conn.router.routeBlocked(key)
 }
@@ -45,7 +47,7 @@ func (s sender) Serve(q command.Request, r *wire.Reply) error {
 }
 
 func (s sender) Admits(cmd *command.Spec) bool {
-	return s.conn.admitCommand(command.Request{Spec: cmd, DB: s.conn.session.DB()}) == nil
+	return !s.conn.screensKeys() && s.conn.admitCommand(command.Request{Spec: cmd, DB: s.conn.session.DB()}) == nil
 }
 
 func (s sender) ServesReads(key []byte) bool { return s.conn.router.servesReads(key) }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/command"
@@ -191,15 +190,6 @@ func clientTrackingInfo(c *conn, _ command.Request, r *wire.Reply) error {
 	r.Array(len(prefixes))
 	r.Texts(prefixes...)
 	return nil
-}
-
-// namesOf returns how clients name a key. Clients of database 0 may name one of databases 1 to 15 by its prefix.
-func namesOf(key []byte) [][]byte {
-	db, name := database.Split(key)
-	if db < database.LowCount && len(name) != len(key) {
-		return [][]byte{name, key}
-	}
-	return [][]byte{name}
 }
 
 // invalidationChannel is where clients with RESP2 get invalidations, on the connection that REDIRECT names.

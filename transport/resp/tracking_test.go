@@ -283,14 +283,15 @@ func TestClientsWithRESP2HearOnAnotherConnection(t *testing.T) {
 	c.want("CLIENT GETREDIR", ":"+id)
 	c.do("SELECT 1")
 	c.do("GET a")
-	other.do("SET @db1:a 1")
-	messages.gets("[message __redis__:invalidate [a @db1:a]]")
+	other.do("SELECT 1")
+	other.do("SET a 1")
+	messages.gets("[message __redis__:invalidate [a]]")
 	c.do("HELLO 3")
 	messages.conn.Close()
 	for c.do("CLIENT TRACKINGINFO") != "[flags [on broken_redirect] redirect :"+id+" prefixes []]" {
 	}
 	c.do("GET a")
-	other.do("SET @db1:a 1")
+	other.do("SET a 1")
 	c.gets("[tracking-redir-broken :" + id + "]")
 }
 

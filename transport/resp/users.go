@@ -22,13 +22,17 @@ const (
 	errUsersUnknown = wire.Error("LOADING this node does not know the users of the cluster yet")
 )
 
+func (c *conn) clientOrigin() access.Origin { return certs.OriginOf(c.socket.Conn) }
+
+// deny ends the connection of another machine in protected mode, as Redis does.
+func (c *conn) deny() error {
+	c.session.Closing = true
+	return wire.Error("DENIED " + access.ErrProtected.Error())
+}
+
 // recognizeUser logs the connection in by its certificate, or as a user who needs no secret.
 func (c *conn) recognizeUser() error {
-	users := c.server.cfg.Users
-	u := users.Recognized(c.session.User(), func() string { return certs.UserAt(c.socket.Conn) })
-	if u.Name() == "" && !u.MayAll() {
-		u = users.WithoutSecret(session.DefaultUser)
-	}
+	u := c.server.cfg.Users.AdmitRedis(c.session.User(), c.clientOrigin)
 	if u.ForRedis() == c.session.User() {
 		return nil
 	}
@@ -52,6 +56,8 @@ func (c *conn) authorize(q command.Request) error {
 	switch {
 	case q.Has(command.NoAuth):
 		return nil
+	case u.Barred():
+		return c.deny()
 	case u.Removed():
 		return errUserRemoved
 	case q.Has(command.Script|command.ForScripts) && u.Name() != "" && !u.May(access.Script):
@@ -113,7 +119,7 @@ func auth(c *conn, q command.Request, r *wire.Reply) error {
 	if c.server.cfg.Users.Anybody().Unknown() {
 		return errUsersUnknown
 	}
-	if c.server.cfg.Users.Anybody().MayAll() {
+	if c.server.cfg.Users.Visitor(c.clientOrigin()).MayAll() {
 		switch {
 		case len(q.Args) == 1:
 			return wire.Error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
@@ -123,8 +129,10 @@ func auth(c *conn, q command.Request, r *wire.Reply) error {
 		r.OK()
 		return nil
 	}
-	u, err := c.server.cfg.Users.LoginFrom(c.ctx, c.admin.Address(), name, string(secret))
+	u, err := c.server.cfg.Users.LogIn(c.ctx, c.clientOrigin(), name, string(secret))
 	switch {
+	case errors.Is(err, access.ErrProtected):
+		return c.deny()
 	case errors.Is(err, access.ErrBusy):
 		return wire.Error("ERR " + err.Error())
 	case err != nil && c.server.cfg.Node.Starting() != nil: // the password may have changed while the node was down

@@ -85,7 +85,7 @@ func decode(t *testing.T, b []byte, v any) {
 // moves a leader, and finds it there.
 func TestStatusAndTransfer(t *testing.T) {
 	t.Parallel()
-	c := livecluster.Start(t, 3)
+	c := livecluster.Start(t, 3, "--groups", "4")
 	ringraft := c.CommandLine()
 	status := statusOf(ringraft)
 	if status.ClusterID == "" || status.Epoch == 0 || len(status.Nodes) != 3 || len(status.Groups) != 4 {

@@ -52,7 +52,7 @@ func TestGoodClientsBesideHostileOnes(t *testing.T) {
 	})
 	for _, compress := range []string{"--compress=false", "--compress=true"} {
 		t.Run("full cache "+compress, func(t *testing.T) {
-			c := startWithHTTP(t, compress, "--memory", strconv.Itoa(*siegeMemoryFlag*mib))
+			c := startWithHTTP(t, compress, "--maxmemory-policy", "volatile-allstrings-lru", "--memory", strconv.Itoa(*siegeMemoryFlag*mib))
 			fillCache(t, c)
 			before := countKeys(t, c)
 			withstandSiege(t, c, *siegeMemoryFlag*mib)

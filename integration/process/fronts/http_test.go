@@ -15,7 +15,6 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/livecluster"
 	"github.com/ringraft/ringraft/internal/testkit/short"
 	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
 )
 
 // curl is a caller of one node's HTTP front by the program of that name.
@@ -146,7 +145,7 @@ func TestOneCreatesAlthoughTheLeaderDies(t *testing.T) {
 	c, nodes := startHTTPCluster(t)
 	m := c.ClusterMap()
 	key := "once"
-	leader := c.Leader(m.GroupOf(testhash.Hash().SlotOf([]byte(key))))
+	leader := c.Leader(m.GroupOf(m.SlotOf([]byte(key))))
 	var wg sync.WaitGroup
 	answers := make([]curlAnswer, 20)
 	for i := range answers {
@@ -186,7 +185,7 @@ func TestKeyedWritesCountOnceAlthoughTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	c, nodes := startHTTPCluster(t)
 	const callers, writes = 4, 6
-	leader := c.Leader(c.ClusterMap().GroupOf(testhash.Hash().SlotOf([]byte("n"))))
+	leader := c.Leader(c.GroupOf([]byte("n")))
 	var wg sync.WaitGroup
 	half := make(chan struct{}, callers)
 	for caller := range callers {

@@ -19,6 +19,9 @@ func TestFrontsUnderMemoryPressure(t *testing.T) {
 	c.Nodes[0].Args = append(c.Nodes[0].Args, "--http", web)
 	c.Nodes[0].Start()
 	c.Connect()
+	if err := c.Client.SetConfig(t.Context(), "maxmemory-policy", "volatile-allstrings-lru"); err != nil {
+		t.Fatal(err)
+	}
 	if err := c.Client.SetConfig(t.Context(), "max-bytes", "1MiB"); err != nil {
 		t.Fatal(err)
 	}

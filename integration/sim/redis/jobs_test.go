@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/testkit/suite"
 	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // TestSimNoJobIsLost has workers take jobs out of lists with BRPOP, as Celery, RQ and Sidekiq do, while nodes are cut off, die and come
@@ -127,6 +128,7 @@ func TestSimElementsComeBackFromDeadNodes(t *testing.T) {
 		}
 		return answer
 	}
+	const finalPop = "RPOP q" // LPOP has a rule for redelivery
 	const popped = "*2\r\n$1\r\nq\r\n$3\r\njob\r\n"
 	for name, test := range map[string]struct {
 		client func(c *simcluster.Cluster, conn *redisconn.Conn) // what happens after BRPOP
@@ -152,6 +154,12 @@ func TestSimElementsComeBackFromDeadNodes(t *testing.T) {
 			time.Sleep(100 * time.Millisecond) // in an idle group, the confirmation waits 50 ms for a commit
 			c.Halt("n1")
 		}, false},
+		"it has written since": {func(c *simcluster.Cluster, conn *redisconn.Conn) {
+			_, _ = conn.Read()
+			time.Sleep(time.Millisecond)
+			ask(conn, "INCR", "done")
+			c.Halt("n1")
+		}, false},
 		"it has had the element for long": {func(c *simcluster.Cluster, conn *redisconn.Conn) {
 			_, _ = conn.Read()
 			time.Sleep(3 * time.Second)
@@ -167,9 +175,10 @@ func TestSimElementsComeBackFromDeadNodes(t *testing.T) {
 			conn.Socket.Close()
 		}, true},
 	} {
-		for _, command := range []string{"BRPOP q 0", "LPOP q"} {
+		for _, command := range []string{"BRPOP q 0", "LPOP q", finalPop} {
 			t.Run(command+", "+name, func(t *testing.T) {
 				simcluster.Run(t, 2, func(t *testing.T, c *simcluster.Cluster) {
+					c.Do(op.SetRule{Rule: rule.Rule{Prefix: "q", Redelivery: command == "LPOP q"}}, op.Local)
 					conns := map[string]*redisconn.Conn{}
 					for _, id := range []string{"n1", "n2"} {
 						near, far := net.Pipe()
@@ -183,8 +192,9 @@ func TestSimElementsComeBackFromDeadNodes(t *testing.T) {
 					}
 					time.Sleep(10 * time.Millisecond)
 					test.client(c, conns["n1"])
-					if got := ask(conns["n2"], "BRPOP", "q", "15"); (got == popped) != test.back {
-						t.Errorf("another client got %q, want the element: %v", got, test.back)
+					back := test.back && command != finalPop
+					if got := ask(conns["n2"], "BRPOP", "q", "15"); (got == popped) != back {
+						t.Errorf("another client got %q, want the element: %v", got, back)
 					}
 				})
 			})

@@ -25,7 +25,8 @@ func TestSimARuleTurnsRedeliveryOff(t *testing.T) {
 	returned := map[string]string{"codes:": ":0", "codes:retried:": ":1", "jobs:": ":1"}
 	simcluster.Run(t, 2, func(t *testing.T, c *simcluster.Cluster) {
 		c.Do(op.SetRule{Rule: rule.Rule{Prefix: "codes:", NoRedelivery: true}}, op.Local)
-		c.Do(op.SetRule{Rule: rule.Rule{Prefix: "codes:retried:"}}, op.Local)
+		c.Do(op.SetRule{Rule: rule.Rule{Prefix: "codes:retried:", Redelivery: true}}, op.Local)
+		c.Do(op.SetRule{Rule: rule.Rule{Prefix: "jobs:", Redelivery: true}}, op.Local)
 		dying := c.ServeRedis("n1")
 		surviving := c.ServeRedis("n2")
 		start := func(front chan<- net.Conn, command, key string) *redisconn.Conn {

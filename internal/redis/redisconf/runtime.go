@@ -14,6 +14,9 @@ import (
 
 // Runtime is the startup.Directives of a node: it lets CONFIG SET take what the start takes. Any goroutine may use it.
 type Runtime struct {
+	// OnPersistence is called before a change that asks for persistence. Its error refuses that. It may be nil.
+	OnPersistence func() error
+
 	start    *Config
 	hasFile  bool
 	logLevel *slog.LevelVar
@@ -71,6 +74,10 @@ func (r *Runtime) Check(name, value string) (known bool, err error) {
 		return false, nil
 	}
 	next, err := r.changed(name, value)
+	persists := name == "appendonly" && strings.EqualFold(value, "yes") || next != nil && next.Files.SavePoints != ""
+	if err == nil && persists && r.OnPersistence != nil {
+		err = r.OnPersistence()
+	}
 	if next == nil && err == nil {
 		return true, r.checkKept(name, value)
 	}

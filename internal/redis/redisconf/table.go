@@ -115,8 +115,10 @@ func needlessRows() []row {
 			`appendfsync no-appendfsync-on-rewrite stop-writes-on-bgsave-error auto-aof-rewrite-* aof-* rdb-* rdbchecksum rdbcompression
 			shutdown-*`),
 		skip("Raft replicates the data",
-			`repl-* replica-* slave-* cluster-* masterauth masteruser primaryauth primaryuser min-replicas-max-lag min-slaves-max-lag
+			`repl-* replica-* slave-* cluster-* masteruser primaryuser min-replicas-max-lag min-slaves-max-lag
 			dual-channel-replication-enabled propagation-error-behavior availability-zone tls-client-* slot-migration-*`),
+		{names: "masterauth primaryauth", treatment: needless, note: "only a node that [joins](#access) without a certificate uses it",
+			set: field(text, func(c *Config) *string { return &c.acl.ofMaster })},
 		skip("Ringraft has its own data structures",
 			`hash-* list-* set-max-* zset-* stream-* hll-* array-* vset-* activerehashing sanitize-dump-payload`),
 		skip("Ringraft frees memory in its own way",

@@ -33,6 +33,7 @@ func (u User) HasShortPassword() bool {
 // acl has the directives about users.
 type acl struct {
 	password string
+	ofMaster string // the password of masterauth
 	file     string
 	channels string // the rule that new users start with
 	users    []directive
@@ -160,6 +161,12 @@ func loginOf(rules []string) login {
 	}
 	return l
 }
+
+// JoinPassword returns the password with which a replica of Redis would log in, or "".
+func (c *Config) JoinPassword() string { return cmp.Or(c.acl.ofMaster, c.acl.password) }
+
+// HasAllChannels reports whether new users get all channels.
+func (c *Config) HasAllChannels() bool { return c.acl.channels == "allchannels" }
 
 // HasACLFile reports whether the users come from the directive aclfile.
 func (c *Config) HasACLFile() bool { return c.acl.file != "" }

@@ -61,7 +61,7 @@ func (s *settingSync) due(ctx context.Context, node startup.Node) (map[string]st
 	for _, name := range s.state.Settings.edits(s.given) {
 		due[name] = s.valueOf(name)
 	}
-	if s.converts && node.Map().Settings.Policy() == 0 {
+	if s.converts && (node.Map().Settings.Policy() == 0 || node.Map().Settings.PolicyByDefault) {
 		due[policySetting] = s.valueOf(policySetting)
 	}
 	return due, nil

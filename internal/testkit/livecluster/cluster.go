@@ -368,3 +368,9 @@ func WantEqualDigests(t *testing.T, nodes []op.NodeStatus) {
 
 // Reached returns the index that a replica has applied, or would have if it were warm.
 func Reached(r op.ReplicaStatus) uint64 { return max(r.Applied, r.Stored) }
+
+// GroupOf returns the group of a key.
+func (c *Cluster) GroupOf(key []byte) uint64 {
+	m := c.ClusterMap()
+	return m.GroupOf(m.SlotOf(key))
+}

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -40,7 +41,16 @@ func (n *Node) Start() {
 	if n.Program == "" {
 		n.Program = Program(n.T)
 	}
+	if slices.Contains(n.Args, "--init") && !slices.ContainsFunc(n.Args, choosesGroups) {
+		n.Args = append(n.Args, "--groups", "4") // so that requests cross groups
+	}
 	n.must(n.Node.Start())
+}
+
+// choosesGroups reports whether a flag asks for a number of groups, or for a set-up that has its own default.
+func choosesGroups(flag string) bool {
+	name, _, _ := strings.Cut(flag, "=")
+	return slices.Contains([]string{"--groups", "--sentinel", "--resp-mode", "--resp-cluster", "--maxmemory", "--cache"}, name)
 }
 
 // DialRedis connects to the port for Redis clients.

@@ -53,7 +53,8 @@ func (n *Node) open() error {
 	}
 	n.Node, err = shard.New(shard.Config{
 		ID: self.Node, Native: "127.0.0.1:7401", Redis: "127.0.0.1:6379", Peer: "n1", Store: store,
-		Clock: func() int64 { return time.Now().UnixMilli() + n.ahead.Load() },
+		MaxMemoryPolicy: "volatile-allstrings-lru", // a full node then both evicts and refuses
+		Clock:           func() int64 { return time.Now().UnixMilli() + n.ahead.Load() },
 	})
 	if err != nil {
 		return err

@@ -195,6 +195,9 @@ func (c *Cluster) Start(id string) error {
 	if c.Tune != nil {
 		c.Tune(&cfg)
 	}
+	if cfg.MaxMemoryPolicy == "" && !cfg.Cache {
+		cfg.MaxMemoryPolicy = "volatile-allstrings-lru" // a full group then both evicts and refuses
+	}
 	if level := cfg.Features.Newest; level != 0 && level < op.RedisSlots {
 		cfg.Hash = op.XXHash
 	}
@@ -213,7 +216,7 @@ func (c *Cluster) Start(id string) error {
 			if lag := c.Lag.Load(); lag != nil {
 				(*lag)(request)
 			}
-			return node.HandleCall(ctx, shard.Caller{Node: from.Node, Incarnation: from.Incarnation, Member: from.Member}, request)
+			return node.HandleCall(ctx, shard.Caller{Node: from.Node, Incarnation: from.Incarnation, Member: from.Member, Origin: from.Origin}, request)
 		},
 	})
 	if err != nil {

@@ -161,6 +161,17 @@ func (l Location) CheckSuccession(ctx context.Context) error {
 	return nil
 }
 
+// HasKeys reports whether the newest restore point of any archive has keys.
+func (l Location) HasKeys(ctx context.Context) (bool, error) {
+	for _, a := range l {
+		last, err := a.newestPoint(ctx)
+		if err != nil || last.Time != 0 && !last.Blank {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
 // ErrNoRecords means that no archive at a location has a restore point with keys.
 var ErrNoRecords = errors.New("no cluster has archived keys there")
 

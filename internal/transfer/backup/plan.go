@@ -53,7 +53,7 @@ func (p *Plan) AddSettings() error {
 	chosen := chosenSettings(p.next.Settings)
 	for _, s := range chosenSettings(p.backup.Settings) {
 		own := valueOf(p.next.Settings.List(), s.Name)
-		confirms := s.Name == "maxmemory-policy" && p.backup.Settings.DefaultPolicyChosen && !p.next.Settings.PolicyChosen()
+		confirms := s.Name == "maxmemory-policy" && p.backup.Settings.PolicyChosen() && !p.next.Settings.PolicyChosen()
 		if own == s.Value && !confirms {
 			continue
 		}
@@ -86,6 +86,9 @@ func (p *Plan) AddSettings() error {
 		p.next = next
 		p.Settings = append(p.Settings, s)
 	}
+	if p.backup.HasConfiguration && p.backup.Settings.EvictsUnasked() && p.next.Settings.PolicyByDefault {
+		p.note("the backup's cluster evicted strings, and this one evicts nothing: for a cache, run ringraft cluster config set maxmemory-policy allkeys-lru")
+	}
 	p.noteLayout()
 	return nil
 }
@@ -94,8 +97,8 @@ func (p *Plan) AddSettings() error {
 func chosenSettings(s placement.Settings) []placement.Setting {
 	usual := placement.Settings{Automatic: s.Automatic}.List()
 	return slices.DeleteFunc(s.List(), func(one placement.Setting) bool {
-		if one.Name == "maxmemory-policy" && s.PolicyChosen() {
-			return false
+		if one.Name == "maxmemory-policy" && !s.EvictsUnasked() {
+			return !s.PolicyChosen()
 		}
 		unused := one.Name == "maxmemory" && !s.Automatic
 		return unused || one.Name == "eviction" || one.Value == valueOf(usual, one.Name)
@@ -187,6 +190,10 @@ func (p *Plan) AddUsers(own []access.Account, serial string) error {
 			p.note("the cluster keeps its user %q, with its own rights and secrets", a.Name)
 		case a.NoPass && !a.Off && len(own) > 0:
 			p.note("the user %q is not restored: it needs no password, and would open the cluster", a.Name)
+		case p.next.Cluster == p.backup.Cluster && len(own) > 0 && !a.Off:
+			a.Off = true
+			p.Private.Users = append(p.Private.Users, a)
+			p.note("the user %q was removed after the backup, so it comes back disabled; ACL SETUSER with on enables it", a.Name)
 		default:
 			p.Private.Users = append(p.Private.Users, a)
 		}

@@ -1,6 +1,9 @@
 package eviction
 
-import "github.com/ringraft/ringraft/op"
+import (
+	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/rule"
+)
 
 // Behavior names what the switches of a group change about eviction. Entries of older feature levels must replay unchanged.
 type Behavior struct{ settings *op.GroupSettings }
@@ -47,3 +50,8 @@ func (b Behavior) explainsRefusals() bool { return b.settings.LenientLocks }
 
 // TouchesYoung holds from level 60 on. Before, a touch left the youngest quarter of a list alone, and so the only key of a rule.
 func (b Behavior) TouchesYoung() bool { return b.settings.LenientLocks }
+
+// KeepsEvents holds under noeviction from level 61 on. Before, a full group dropped the oldest events of outboxes under every policy.
+func (b Behavior) KeepsEvents() bool {
+	return b.settings.SafeDefaults && rule.Policy(b.settings.Eviction) == rule.NoEviction
+}

@@ -28,17 +28,18 @@ type Keyspace interface {
 
 // Selector chooses victims during one command.
 type Selector struct {
-	Cache      *lru.Cache
-	Partitions *Partitions
-	Keyspace   Keyspace
-	MaxBytes   int64
+	Cache       *lru.Cache
+	Partitions  *Partitions
+	Keyspace    Keyspace
+	MaxBytes    int64
+	KeepsEvents bool // see Behavior
 	// StampBefore is the cache's stamp before the command. Records with higher ones are its own.
 	StampBefore uint64
 }
 
 // Next returns the victim of a full group, which is a key or an event. Under rules, events keep their share.
 func (s *Selector) Next() (lru.Ref, bool) {
-	if s.Cache.EventBytes() == 0 {
+	if s.Cache.EventBytes() == 0 || s.KeepsEvents {
 		return s.NextKey(AnyPartition)
 	}
 	event, hasEvent := s.Cache.OldestEvent()

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/login"
+	"github.com/ringraft/ringraft/internal/replaced"
 	"github.com/ringraft/ringraft/internal/rightscheck"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -95,9 +96,20 @@ func keepsRights(next, old access.Account) bool {
 	if old.May&^next.May != 0 || slices.ContainsFunc(old.Grants, lost) {
 		return false
 	}
+	if addsCommands(next.Commands, old.Commands) {
+		next.Commands = old.Commands
+	}
 	next.May = old.May
 	next.Grants = old.Grants
 	return next.Same(old)
+}
+
+// addsCommands reports whether rules for commands continue older ones, and only allow more.
+func addsCommands(next, old []string) bool {
+	if len(old) == 0 || len(next) < len(old) || !slices.Equal(next[:len(old)], old) {
+		return false
+	}
+	return !slices.ContainsFunc(next[len(old):], func(rule string) bool { return rule[0] == '-' })
 }
 
 // restorePrivate reports what this node's map lacks. The meta group decides again, so a user who is added meanwhile stays as it is.
@@ -105,6 +117,9 @@ func (a *Server) restorePrivate(ctx context.Context, o op.RestorePrivate) op.Res
 	var private placement.Private
 	if err := op.DecodeDetail(o.Private, &private); err != nil {
 		return op.Fail(op.Invalid("private", "%v", err))
+	}
+	if err := a.disableRemoved(ctx, private.Users); err != nil {
+		return op.Fail(op.Unavailable("looking for removed users: %v", err))
 	}
 	_, added, err := a.Map().WithPrivate(private, a.WallTime().UnixMilli())
 	if err != nil {
@@ -120,6 +135,23 @@ func (a *Server) restorePrivate(ctx context.Context, o op.RestorePrivate) op.Res
 		res.Detail = op.EncodeDetail(added)
 	}
 	return res
+}
+
+// disableRemoved turns those accounts off whose names this cluster has removed. The backup may be that of a predecessor.
+func (a *Server) disableRemoved(ctx context.Context, accounts []access.Account) error {
+	if len(accounts) == 0 || len(a.Map().Users) == 0 {
+		return nil
+	}
+	latest, err := replaced.Configure(a.Configure).Latest(ctx)
+	for i := range accounts {
+		account := &accounts[i]
+		isMissing := access.Find(latest.Map.Users, account.Name).Name == ""
+		if isMissing && !account.Off && latest.ChangedAfter(replaced.Name{User: account.Name}, 0) {
+			account.Off = true
+			a.Log.Warn("a removed user is restored, but disabled", "user", account.Name)
+		}
+	}
+	return err
 }
 
 // accountsOf returns all users without their secrets.

@@ -105,8 +105,8 @@ func (d *Leader) endSplit() {
 	}
 }
 
-// Redis's default policy evicts nothing, so a program may keep data in keys that our default evicts. Until somebody chooses a policy, each
-// replica logs such evictions. See docs/decisions/0095-eviction-rules.md.
+// Redis's default policy evicts nothing, so a program may keep data in keys that the default of release 1.5 evicts. Until somebody chooses
+// a policy, each replica logs such evictions. See docs/decisions/0095-eviction-rules.md.
 
 // evictionWarningPause is the least time between two warnings of a replica, in ms.
 const evictionWarningPause = 10 * 60_000
@@ -121,7 +121,7 @@ type evictionWarning struct {
 func (d *Leader) WarnOfEvictions() {
 	settings := d.group.Map().Settings
 	now := d.group.Clock()
-	if settings.PolicyChosen() || now < d.warned.quietUntil {
+	if !settings.EvictsUnasked() || now < d.warned.quietUntil {
 		return
 	}
 	evicted := d.group.FSM.Stats().EvictedPersistent

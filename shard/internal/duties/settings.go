@@ -17,7 +17,7 @@ func newSettings(g *group.Group) (want op.GroupSettings, differ bool) {
 		Corrected: on.Corrected, LikeRedis: on.LikeRedis,
 		DensePages: on.DensePages, Routine: on.Routine, Compact: on.Compact,
 		SafeEviction: on.SafeEviction, LongRecords: on.LongRecords, Tenants: on.Tenants, LenientLocks: on.LenientLocks,
-		WholeReplies: on.WholeReplies,
+		SafeDefaults: on.SafeDefaults,
 	}
 	have := g.FSM.Settings()
 	if want.Epoch <= have.Epoch {

@@ -30,6 +30,7 @@ type Flags struct {
 	Join          []string
 	Hash          op.Hash
 	RequireHash   bool
+	Password      string // see JoinRequest
 	Replicas      int
 	Witness       bool
 	Restore       bool // this or another founder wants the new cluster to wait for a restore

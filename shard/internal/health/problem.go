@@ -175,7 +175,7 @@ func (p Problem) String() string {
 	case ArchiveTrouble:
 		return "the archive needs attention: ringraft cluster status says why"
 	case AwaitsRestore:
-		return "the cluster waits for a restore: run ringraft snapshot restore, or read the log of a node with --archive-restore; to start empty, set await-restore to off"
+		return "the cluster waits for a restore: run ringraft snapshot restore, or read the log of a node with --archive-restore; to start empty, run ringraft cluster config set await-restore off"
 	case Migrating:
 		return "a migration from Redis is unfinished, so keys may be missing and do not expire: wait while an import or a first load runs; otherwise repeat the import, or run ringraft migrate follow and finish"
 	case HotKey:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/shard/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -88,6 +89,7 @@ func (c *Client) Change(ctx context.Context, node string, kind Kind, q any) (p m
 type Sender struct {
 	Node, Incarnation string
 	Member            bool // of this node's cluster
+	Origin            access.Origin
 }
 
 // Answer decodes the document of a call, passes it to handle, and encodes the result.

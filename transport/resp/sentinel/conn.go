@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/internal/budget"
 	"github.com/ringraft/ringraft/internal/stream"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
@@ -37,7 +38,7 @@ type conn struct {
 }
 
 func newConn(s *Server, socket net.Conn) *conn {
-	c := &conn{socket: socket, events: make(chan event, maxEvents), session: session{server: s, socket: socket, user: s.cfg.Users.Anybody(), id: s.lastID.Add(1), proto: 2}}
+	c := &conn{socket: socket, events: make(chan event, maxEvents), session: session{server: s, socket: socket, user: s.cfg.Users.Visitor(access.Origin{}), id: s.lastID.Add(1), proto: 2}}
 	c.ctx, c.stop = context.WithCancel(s.ctx)
 	c.account = s.cfg.Memory.Open(func(string) { c.Close() })
 	c.account.Add(connCost)

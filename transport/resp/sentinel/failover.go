@@ -38,16 +38,16 @@ func (s *session) failOver(r *wire.Reply) error {
 	return wire.Error("ERR the failover has failed: " + err.Message)
 }
 
+func (s *session) origin() access.Origin { return certs.OriginOf(s.socket) }
+
 // requireAdmin finds the user as the Redis port does.
 func (s *session) requireAdmin() error {
-	users := s.server.cfg.Users
-	u := users.Recognized(s.user, func() string { return certs.UserAt(s.socket) })
-	if u.Name() == "" {
-		u = users.WithoutSecret("default")
-	}
+	u := s.server.cfg.Users.AdmitRedis(s.user, s.origin)
 	switch {
 	case u.MayAll(), allowsFailover(u.ForRedis().Commands()):
 		return nil
+	case u.Barred():
+		return wire.Error("DENIED " + access.ErrProtected.Error())
 	case u.Name() == "":
 		return wire.Error("NOAUTH Authentication required.")
 	}

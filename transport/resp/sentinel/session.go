@@ -136,8 +136,10 @@ func (s *session) login(user, password string) error {
 	if anybody := users.Anybody(); anybody.MayAll() || anybody.Unknown() {
 		return nil
 	}
-	u, err := users.LoginFrom(s.server.ctx, s.socket.RemoteAddr().String(), user, password)
+	u, err := users.LogIn(s.server.ctx, s.origin(), user, password)
 	switch {
+	case errors.Is(err, access.ErrProtected): // its queries need no login
+		return nil
 	case errors.Is(err, access.ErrBusy):
 		return wire.Error("ERR " + err.Error())
 	case err != nil:

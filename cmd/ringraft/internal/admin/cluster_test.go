@@ -225,7 +225,7 @@ func TestUpgradeCheckSaysWhatToDoNext(t *testing.T) {
 		{[]op.NodeStatus{node("n1", "up", 2), node("n2", "down", 0)}, "start n2", false},
 		{[]op.NodeStatus{node("n1", "up", 2), node("n2", "full", 2)}, "ringraft cluster upgrade", true},
 	} {
-		doc := newUpgradeDocument(placement.Map{FeatureLevel: 1}, tc.nodes)
+		doc := newUpgradeDocument(placement.Map{FeatureLevel: 1, Settings: placement.Settings{DefaultPolicyChosen: true}}, tc.nodes)
 		if !strings.Contains(doc.Summary, tc.want) || doc.Ready != tc.ready {
 			t.Errorf("%+v: %q, ready: %v; want %q, %v", tc.nodes, doc.Summary, doc.Ready, tc.want, tc.ready)
 		}
@@ -296,6 +296,7 @@ func TestMoreReplicasEvictOnlyAfterAConfirmation(t *testing.T) {
 		t.Fatalf("%+v", o)
 	}
 	set("maxmemory", "8MiB").Check(t, 0, "", "")
+	set("maxmemory-policy", "allkeys-lru").Check(t, 0, "", "")
 	for i := range 40 {
 		shell.Put(t, strings.Repeat("x", 250_000), fmt.Sprint("key", i), "-")
 	}

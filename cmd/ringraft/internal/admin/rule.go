@@ -47,7 +47,7 @@ Examples:
   ringraft rule set cache: --evict lru --max-bytes 64MiB
   ringraft rule set --db 2 --evict never --no-flush
   ringraft rule set --db 200 --evict lru --max-bytes 64MiB
-  ringraft rule set codes: --no-redelivery
+  ringraft rule set jobs: --redelivery
   ringraft rule set cache: --compress
   ringraft rule set cache: --compress=false
   ringraft rule set bull: --no-flush=false`,
@@ -55,7 +55,8 @@ Examples:
 					&cli.StringFlag{Name: "evict", Usage: "`POLICY`: lru, lfu, ttl, never, default, or a value of maxmemory-policy"},
 					&cli.StringFlag{Name: "max-bytes", Usage: "the quota, a `SIZE` such as 4GiB, or 0 for none"},
 					&cli.BoolFlag{Name: "no-flush", Usage: "keep the keys in FLUSHALL and FLUSHDB"},
-					&cli.BoolFlag{Name: "no-redelivery", Usage: "never put a popped element back, even if its reply is lost"},
+					&cli.BoolFlag{Name: "no-redelivery", Usage: "never put a popped element back, not even that of a blocking pop whose reply is lost"},
+					&cli.BoolFlag{Name: "redelivery", Usage: "also put the element of a pop back that does not block, if its reply may be lost. It needs feature level 61"},
 					&cli.BoolFlag{Name: "compress", Usage: "store strings compressed; quotas then count the compressed bytes"},
 				),
 				Action: con.Action(0, 1, setRule),
@@ -64,9 +65,10 @@ Examples:
 				Name: "list", Usage: "show the rules and their usage",
 				Description: `The last row has the keys without a rule. Hits, misses and evictions count from the start of each node.
 COMPRESS is yes if the rule or the setting compress says so. RATIO is the plain bytes divided by the stored BYTES.
+REDELIVERY says which pops come back if their reply may be lost: all, blocking or no.
 
-JSON: {"prefix","database","default","evict","max_bytes","no_flush","no_redelivery","compress","ratio",
-"keys","bytes","saved","hits","misses","evicted"} for each row.
+JSON: {"prefix","database","default","evict","max_bytes","no_flush","no_redelivery","redelivery","compress",
+"ratio","keys","bytes","saved","hits","misses","evicted"} for each row.
 
 Examples:
   ringraft rule list`,
@@ -121,6 +123,14 @@ func withRuleFlags(cmd *console.Invocation, r rule.Rule) rule.Rule {
 	}
 	if cmd.CLI.IsSet("no-redelivery") {
 		r.NoRedelivery = cmd.CLI.Bool("no-redelivery")
+		r.Redelivery = r.Redelivery && !r.NoRedelivery
+	}
+	if cmd.CLI.IsSet("redelivery") {
+		r.Redelivery = cmd.CLI.Bool("redelivery")
+		r.NoRedelivery = r.NoRedelivery && !r.Redelivery
+	}
+	if cmd.CLI.Bool("redelivery") && cmd.CLI.Bool("no-redelivery") {
+		cmd.Reject(console.Usagef("both --redelivery and --no-redelivery are given; leave one of them out"))
 	}
 	if cmd.CLI.IsSet("compress") {
 		r.Compress = cmd.CLI.Bool("compress")
@@ -151,7 +161,7 @@ func setRule(ctx context.Context, cmd *console.Invocation, args []string) error 
 	}
 	cmd.Note("rule for %s: %s", database.Quote(r.Prefix), placement.FormatRule(r))
 	if !known && r != unprotected {
-		cmd.Note("it keeps the protections of the shorter rule that you did not name; --evict default, --no-flush=false and --no-redelivery=false end them")
+		cmd.Note("it keeps the protections of the shorter rule that you did not name; --evict default and options such as --no-flush=false end them")
 	}
 	if cmd.CLI.IsSet("compress") && !r.Compress && m.Settings.Compress {
 		cmd.Note("the setting compress still covers these keys; ringraft cluster config set compress off ends that")
@@ -169,7 +179,7 @@ func protectionsOf(rules []rule.Rule, prefix string) rule.Rule {
 		return rule.Rule{Prefix: prefix}
 	}
 	shorter := rules[i]
-	return rule.Rule{Prefix: prefix, Evict: shorter.Evict, NoFlush: shorter.NoFlush, NoRedelivery: shorter.NoRedelivery}
+	return rule.Rule{Prefix: prefix, Evict: shorter.Evict, NoFlush: shorter.NoFlush, NoRedelivery: shorter.NoRedelivery, Redelivery: shorter.Redelivery}
 }
 
 func removeRule(ctx context.Context, cmd *console.Invocation, args []string) error {
@@ -192,6 +202,7 @@ type ruleDocument struct {
 	MaxBytes     int64   `json:"max_bytes"`
 	NoFlush      bool    `json:"no_flush"`
 	NoRedelivery bool    `json:"no_redelivery"`
+	Redelivery   bool    `json:"redelivery"`
 	Compress     bool    `json:"compress"` // by the rule or the setting
 	Ratio        float64 `json:"ratio"`
 	rule.Usage
@@ -215,7 +226,7 @@ func listRules(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	}
 	doc := func(s rule.Status) any {
 		db, _ := database.Split([]byte(s.Prefix))
-		return ruleDocument{s.Prefix, db, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, s.Compress, s.Ratio(), s.Usage}
+		return ruleDocument{s.Prefix, db, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, s.Redelivery, s.Compress, s.Ratio(), s.Usage}
 	}
 	err = console.PrintEach(cmd, "listing the rules", all, doc, "PREFIX\tEVICT\tQUOTA\tFLUSH\tKEYS\tBYTES\tHITS\tMISSES\tEVICTED\tREDELIVERY\tCOMPRESS\tRATIO", ruleRow)
 	if err != nil {
@@ -244,9 +255,12 @@ func ruleRow(s rule.Status) string {
 	if s.NoFlush {
 		flush = "no"
 	}
-	redelivery := "yes"
-	if s.NoRedelivery {
+	redelivery := "blocking"
+	switch {
+	case s.NoRedelivery:
 		redelivery = "no"
+	case s.Redelivery:
+		redelivery = "all"
 	}
 	compress := "no"
 	if s.Compress {

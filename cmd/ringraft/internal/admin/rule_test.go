@@ -55,7 +55,7 @@ func TestRulesThatWouldEvictNeedForce(t *testing.T) {
 	s.Run(t, "rule", "remove", "cache:").Check(t, console.ExitNotFound, "", "cache:")
 	s.Run(t, "rule", "set", "cache:page:", "--no-flush").Check(t, console.ExitDone, "", "no flush")
 	s.Run(t, "rule", "set", "cache:page:", "--evict", "never").Check(t, console.ExitDone, "", "noeviction, no flush")
-	s.Run(t, "rule", "set", "cache:", "--max-bytes", "1MiB").Check(t, console.ExitDone, "", "quota 1MiB")
+	s.Run(t, "rule", "set", "cache:", "--evict", "lru", "--max-bytes", "1MiB").Check(t, console.ExitDone, "", "quota 1MiB")
 	s.Run(t, "rule", "remove", "cache:page:").Check(t, console.ExitUsage, "", "evicted at once")
 	s.Run(t, "get", "cache:page:1")
 	s.Run(t, "get", "cache:other")

@@ -23,20 +23,41 @@ Every node must answer.
 This cannot be undone: older versions no longer start. Until the upgrade, any node can be
 downgraded.
 
-Exit codes: 2 the level would not rise, 5 a node does not answer.
+A cluster in which nobody has chosen maxmemory-policy must do so first, or with the flag.
+
+Exit codes: 2 the level would not rise or the policy is missing, 5 a node does not answer.
 
 Examples:
   ringraft cluster upgrade-check
   ringraft cluster upgrade`,
-		Flags:  console.ClientFlags(),
+		Flags: append(console.ClientFlags(),
+			&cli.StringFlag{Name: "maxmemory-policy", Usage: "the cluster's `POLICY` from now on, such as noeviction or allkeys-lru"},
+		),
 		Action: con.ConnectedAction(0, 0, upgrade),
 	}
 }
 
 func upgrade(ctx context.Context, cmd *console.Invocation, _ []string) error {
+	m, err := cmd.Client.Map(ctx)
+	if err != nil {
+		return fmt.Errorf("fetching the cluster map: %w", err)
+	}
+	policy := cmd.CLI.String("maxmemory-policy")
+	if policy == "" && m.Settings.EvictsUnasked() {
+		return console.Usagef("nobody has chosen what a full cluster evicts: add --maxmemory-policy with noeviction for a store, " +
+			"allkeys-lru for a cache, or volatile-allstrings-lru to change nothing")
+	}
+	if _, err := m.WithSetting("maxmemory-policy", policy); err != nil && policy != "" {
+		return console.Usagef("--%w", err)
+	}
 	level, err := cmd.Client.Upgrade(ctx)
 	if err != nil {
 		return fmt.Errorf("upgrading the cluster: %w", err)
+	}
+	if policy != "" { // the oldest levels lack the setting
+		if err := cmd.Client.SetConfig(ctx, "maxmemory-policy", policy); err != nil {
+			return fmt.Errorf("the feature level is %d, but the policy may be unchanged; run %s: %w", level, policyRemedy, err)
+		}
 	}
 	return cmd.Show(map[string]uint64{"feature_level": level}, fmt.Sprintf("feature level %d", level))
 }
@@ -48,7 +69,11 @@ func clusterUpgradeCheckCommand(con *console.Console) *cli.Command {
 		Description: `Changes nothing. The first line says what to do next. The level of a node is the newest
 that its version supports.
 
-JSON: {"summary","ready","feature_level","nodes":[{"id","state","version","feature_level"}]}.
+Run the new program's check before you update any node. It lists what will change for
+this cluster, and what to do about it.
+
+JSON: {"summary","ready","feature_level","nodes":[{"id","state","version","feature_level"}],
+"changes":[{"name","text","remedy","blocks"}]}.
 
 Examples:
   ringraft cluster upgrade-check`,
@@ -57,12 +82,15 @@ Examples:
 	}
 }
 
+const nothingToDo = "nothing to do"
+
 // upgradeDocument is what cluster upgrade-check prints in JSON.
 type upgradeDocument struct {
-	Summary string        `json:"summary"`
-	Ready   bool          `json:"ready"`         // cluster upgrade would be done
-	Level   uint64        `json:"feature_level"` // of the cluster
-	Nodes   []nodeVersion `json:"nodes"`
+	Summary string          `json:"summary"`
+	Ready   bool            `json:"ready"`         // cluster upgrade would be done
+	Level   uint64          `json:"feature_level"` // of the cluster
+	Nodes   []nodeVersion   `json:"nodes"`
+	Changes []upgradeChange `json:"changes,omitempty"`
 }
 
 type nodeVersion struct {
@@ -78,6 +106,10 @@ func checkUpgrade(ctx context.Context, cmd *console.Invocation, _ []string) erro
 		return fmt.Errorf("fetching the nodes' versions: %w", err)
 	}
 	doc := newUpgradeDocument(m, nodes)
+	doc.Changes = upgradeChanges(ctx, cmd.Client, m)
+	if len(doc.Changes) > 0 {
+		doc.Summary = strings.Replace(doc.Summary, nothingToDo, "see the changes below before you update them", 1)
+	}
 	if cmd.JSON {
 		return cmd.PrintJSON(doc)
 	}
@@ -87,7 +119,13 @@ func checkUpgrade(ctx context.Context, cmd *console.Invocation, _ []string) erro
 	for _, n := range doc.Nodes {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%d\n", n.ID, n.State, n.Version, n.Level)
 	}
-	return t.Flush()
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	for _, change := range doc.Changes {
+		fmt.Fprintf(cmd.Stdout, "\n%s: %s\n  %s\n", change.Name, change.Text, change.Remedy)
+	}
+	return nil
 }
 
 func newUpgradeDocument(m placement.Map, nodes []op.NodeStatus) upgradeDocument {
@@ -112,9 +150,11 @@ func newUpgradeDocument(m placement.Map, nodes []op.NodeStatus) upgradeDocument 
 	case len(silent) > 0:
 		doc.Summary += "start " + strings.Join(silent, ", ") + ", whose version is not known"
 	case newest == m.FeatureLevel:
-		doc.Summary += "the newest that the nodes support, nothing to do"
+		doc.Summary += "the newest that the nodes support, " + nothingToDo
 	case len(old) > 0:
 		doc.Summary += "update " + strings.Join(old, ", ") + " to the version of the others"
+	case m.Settings.EvictsUnasked():
+		doc.Summary += fmt.Sprintf("all nodes support level %d; ringraft cluster upgrade --maxmemory-policy POLICY raises it, and this cannot be undone", common)
 	default:
 		doc.Ready = true
 		doc.Summary += fmt.Sprintf("all nodes support level %d; ringraft cluster upgrade raises it, and this cannot be undone", common)

@@ -21,8 +21,8 @@ func userCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name:  "user",
 		Usage: "manage users and permissions",
-		Description: `Until a cluster has users, anyone who can reach a port has full access. The first user
-must be an administrator. From then on, everybody must log in.
+		Description: `Until a cluster has users, this machine and clients with a certificate have full access.
+The first user must be an administrator. From then on, everybody must log in.
 
 Commands take the name from --user or $RINGRAFT_USER, and the secret from $RINGRAFT_SECRET.
 
@@ -289,7 +289,7 @@ func listUsers(ctx context.Context, cmd *console.Invocation, _ []string) error {
 			name += " (no secret)"
 		}
 		if len(u.Commands) > 0 {
-			u.May = []string{"only Redis: " + strings.Join(u.Commands, " ")}
+			u.May = []string{"as in Redis: " + strings.Join(u.Commands, " ")}
 		}
 		if len(u.Keys) > 0 {
 			u.May = append(u.May, fmt.Sprintf(" and %d single keys", len(u.Keys)))

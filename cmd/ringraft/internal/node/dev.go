@@ -20,7 +20,6 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/placement"
 )
 
 const (
@@ -37,10 +36,11 @@ and it restarts after a few seconds.
 
 Ctrl-C stops all nodes. Their data and logs stay in --data.
 Redis clients find the nodes on ports 6379, 6380 and so on.
-The first example adds Sentinels, and the archive that undo needs.
+The first example is an LRU cache with Sentinels, and with the archive that undo needs.
+Without --cache, no key is evicted.
 
 Examples:
-  ringraft dev --sentinel-port 26379 --with-archive
+  ringraft dev --cache --sentinel-port 26379 --with-archive
   ringraft dev
   ringraft dev --nodes 5 --base-port 9000 --data ./five
   ringraft dev --resp-cluster-port 7000 --resp-cluster-range 16
@@ -48,7 +48,7 @@ Examples:
   ringraft dev --secure`,
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "nodes", Usage: "`NUMBER` of nodes, 1 to 9", Value: 3},
-			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "4; with --sentinel-port or --cache 1, if all nodes hold all data"},
+			&cli.IntFlag{Name: "groups", Usage: "`NUMBER` of groups of a new cluster, 1 to 1024", Value: 4, DefaultText: "1 if all nodes hold all data, otherwise 4"},
 			&cli.IntFlag{Name: "replicas", Usage: "`NUMBER` of replicas of each group of a new cluster: 1, 3, 5 or 7, at most one per node", Value: 3},
 			memoryCopiesFlag(),
 			&cli.BoolFlag{Name: "witness", Usage: "make the last node a witness, which holds no keys in memory"},
@@ -72,13 +72,14 @@ Examples:
 
 // devCluster is a cluster of child processes.
 type devCluster struct {
-	typed string       // how the program was called
-	data  string       // directory
-	certs string       // directory of a user's certificates; "": there is no TLS
-	lock  *flock.Flock // held on data while the cluster runs
-	nodes []*devNode
-	mu    sync.Mutex
-	out   io.Writer // guarded by mu
+	typed   string       // how the program was called
+	data    string       // directory
+	certs   string       // directory of a user's certificates; "": there is no TLS
+	lock    *flock.Flock // held on data while the cluster runs
+	nodes   []*devNode
+	isCache bool
+	mu      sync.Mutex
+	out     io.Writer // guarded by mu
 }
 
 // say prints a line. It may be called by any goroutine.
@@ -101,95 +102,6 @@ func dev(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		return err
 	}
 	return cluster.run(ctx)
-}
-
-func newDevCluster(cmd *console.Invocation) (*devCluster, error) {
-	nodes, groups, kind := cmd.Int("nodes", 1, 9), cmd.Int("groups", 1, 1024), logKind(&cmd.Flags)
-	replicas, resp, base := cmd.Choice("replicas"), respPort(&cmd.Flags), cmd.Int("base-port", 1, 65535-49)
-	sentinel := cmd.Int("sentinel-port", 0, 65535-8)
-	clusterPort := cmd.Int("resp-cluster-port", 0, 65535-8)
-	clusterRange := cmd.Int("resp-cluster-range", 1, 1024)
-	var chosen []string // the nodes' defaults for these depend on their ports
-	for _, flag := range []string{"leader-placement", "slots"} {
-		if cmd.CLI.IsSet(flag) {
-			chosen = append(chosen, "--"+flag, cmd.Choice(flag))
-		}
-	}
-	checkDevCopies(&cmd.Flags, nodes)
-	if cmd.CLI.IsSet("memory-copies") {
-		chosen = append(chosen, "--memory-copies", strconv.Itoa(cmd.CLI.Int("memory-copies")))
-	}
-	for _, flag := range []string{"compress", "cache"} {
-		if cmd.CLI.Bool(flag) {
-			chosen = append(chosen, "--"+flag)
-		}
-	}
-	if cmd.UsageErr != nil {
-		return nil, cmd.UsageErr
-	}
-	program, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("finding the program to start nodes with: %w", err)
-	}
-	cluster := &devCluster{typed: os.Args[0], data: cmd.CLI.String("data"), out: cmd.Stdout}
-	cluster.lock = flock.New(filepath.Join(cluster.data, "lock"))
-	if err := checkDevData(cluster.data, nodes); err != nil {
-		return nil, err
-	}
-	if err := checkStoredCluster(cmd.CLI, cluster.data); err != nil {
-		return nil, err
-	}
-	var members []string
-	for i := 1; i <= nodes; i++ {
-		id := "n" + strconv.Itoa(i)
-		n := &devNode{
-			id:      id,
-			native:  loopbackAt(base + i),
-			peer:    loopbackAt(base + 10 + i),
-			http:    loopbackAt(base + 30 + i),
-			admin:   loopbackAt(base + 40 + i),
-			log:     filepath.Join(cluster.data, id+".log"),
-			program: program,
-			away:    killedFor,
-			say:     cluster.say,
-		}
-		members = append(members, id+"="+n.peer)
-		cluster.nodes = append(cluster.nodes, n)
-	}
-	for _, n := range cluster.nodes {
-		n.args = []string{
-			console.ServerCommand, "--id", n.id, "--data", filepath.Join(cluster.data, n.id),
-			"--native", n.native, "--peer", n.peer, "--http", n.http, "--admin", n.admin, "--init", strings.Join(members, ","),
-			"--replicas", replicas, "--stop-with-stdin",
-		}
-		n.args = append(n.args, chosen...)
-		if cmd.CLI.IsSet("groups") {
-			n.args = append(n.args, "--groups", strconv.Itoa(groups))
-		}
-		if cmd.CLI.Bool("with-archive") {
-			n.args = append(n.args, "--archive", filepath.Join(cluster.data, "archive"), "--archive-max-bytes", devArchiveBytes)
-		} else if _, err := os.Stat(filepath.Join(cluster.data, "archive")); err == nil { // an earlier run has turned it on
-			n.args = append(n.args, "--archive", placement.NoArchive)
-		}
-		if kind != "" {
-			n.args = append(n.args, "--log", string(kind))
-		}
-	}
-	if cmd.CLI.Bool("witness") {
-		last := cluster.nodes[nodes-1]
-		last.witness = true
-		last.args = append(last.args, "--witness", "--memory", devWitnessMemory)
-	}
-	if cmd.CLI.Bool("secure") {
-		if err := cluster.secure(); err != nil {
-			return nil, err
-		}
-	}
-	if err := cluster.openToRedis(resp, cmd.CLI.IsSet("resp-port")); err != nil {
-		return nil, err
-	}
-	cluster.openSentinels(sentinel)
-	return cluster, cluster.openClusterPorts(clusterPort, clusterRange)
 }
 
 // checkDevCopies refuses what the nodes would refuse, because they would be restarted for ever.
@@ -404,8 +316,22 @@ func (d *devCluster) tour() string {
   kill -9 %[2]d                      # node %[3]s; it is started again after a few seconds
   %[1]s get greeting
   %[1]s cluster status
+%[8]s
+Ctrl-C stops the cluster; the data stays in %[4]s.`, program, d.nodes[0].pid.Load(), d.nodes[0].id, d.data, d.nodes[0].http, curl, setup, d.evictionTour(program))
+}
 
-Ctrl-C stops the cluster; the data stays in %[4]s.`, program, d.nodes[0].pid.Load(), d.nodes[0].id, d.data, d.nodes[0].http, curl, setup)
+// evictionTour fills a small quota, so that the other keys stay. The hash tag keeps that quota in one group.
+func (d *devCluster) evictionTour(program string) string {
+	if !d.isCache {
+		return ""
+	}
+	return fmt.Sprintf(`
+It is an LRU cache. Give a prefix room for two values, and store three:
+
+  %[1]s rule set {lru} --max-bytes 1MiB
+  for key in a b c; do printf %%0400000d 0 | %[1]s set {lru}$key -; done
+  %[1]s rule list           # KEYS is 2, and EVICTED is 1: the oldest key, {lru}a
+`, program)
 }
 
 // devCertLife is how long the certificates of a cluster for trying things out are valid.

@@ -7,21 +7,15 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/storage"
 )
 
 // Some flags of dev only shape a new cluster. This file refuses those that the cluster in --data contradicts.
 
 func checkStoredCluster(flags *cli.Context, dir string) error {
-	var stored placement.Map
-	encoded, err := storage.ReadMap(filepath.Join(dir, "n1"))
-	if err == nil && encoded != nil {
-		err = op.DecodeDetail(encoded, &stored)
-	}
-	if err != nil || stored.Epoch == 0 {
-		return nil // the node reports a damaged file
+	stored := storedMap(filepath.Join(dir, "n1"))
+	if stored.Epoch == 0 {
+		return nil
 	}
 	for _, flag := range contradictedFlags(flags, stored) {
 		if flags.IsSet(flag) {

@@ -19,6 +19,9 @@ import (
 // redisAddress returns the address that --resp, or --bind and --port name. It is "" for none.
 func redisAddress(f *console.Flags, single bool) string {
 	address := f.CLI.String("resp")
+	if address == noPort {
+		return ""
+	}
 	port := f.CLI.String("port")
 	if address == "" && port == "" && single {
 		port = "6379"

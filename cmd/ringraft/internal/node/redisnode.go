@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"os"
@@ -37,7 +38,9 @@ func (n *redisNode) configure() error {
 		return console.Usagef("%w", err)
 	}
 	n.warnOfShortPasswords(users)
-	n.plan.AllowRemote = n.allowsRemote(users)
+	n.cfg.ProtectedMode = n.protectedMode(users)
+	n.plan.AllowRemote = redisconf.NeedLogin(users) || n.cfg.ProtectedMode == "no"
+	n.plan.JoinPassword = cmp.Or(n.conf.JoinPassword(), n.cfg.RequirePass)
 	n.plan.NodeSettings = n.conf.NodeSettings
 	if err := n.configurePorts(); err != nil {
 		return console.Usagef("%w", err)
@@ -58,7 +61,7 @@ func (n *redisNode) configure() error {
 		return err
 	}
 	n.plan.Steps = steps
-	n.plan.Front = startup.Front{Dump: steps.Dump(), Renamed: n.conf.Renamed, Directives: n.directives}
+	n.plan.Front = startup.Front{Dump: steps.Dump(), Renamed: n.conf.Renamed, Directives: n.directives, AllChannels: n.conf.HasAllChannels()}
 	if n.conf.HasACLFile() {
 		password := n.cfg.RequirePass
 		n.plan.Front.ACLFile = steps.ACLFile(func() ([]redisconf.User, error) { return n.reloadUsers(password) })
@@ -74,18 +77,23 @@ func (n *redisNode) configure() error {
 	return nil
 }
 
-func (n *redisNode) allowsRemote(users []redisconf.User) bool {
-	return redisconf.NeedLogin(users) || !n.conf.ProtectedMode || n.cfg.Insecure && !n.conf.Has("protected-mode")
+// protectedMode returns server.Config.ProtectedMode. The node cannot see the passwords of the directives, so this leaves it no choice by Insecure.
+func (n *redisNode) protectedMode(users []redisconf.User) string {
+	switch {
+	case !n.conf.ProtectedMode:
+		return "no"
+	case !n.cfg.Insecure && !n.conf.Has("protected-mode"), n.cfg.ProtectedMode != "" && !n.conf.Has("protected-mode"):
+		return n.cfg.ProtectedMode
+	case n.conf.Has("protected-mode"), redisconf.NeedLogin(users):
+		return "yes"
+	}
+	return "no"
 }
 
-// reloadUsers refuses a file that would end protected mode. The node has chosen its addresses in reliance on a login.
 func (n *redisNode) reloadUsers(password string) ([]redisconf.User, error) {
 	users, err := n.conf.ReloadUsers(password)
 	if err != nil {
 		return nil, err
-	}
-	if n.plan.AllowRemote && !n.allowsRemote(users) {
-		return nil, errors.New("protected mode: the ACL file would let clients in without a login; give the user default a password, or restart the server")
 	}
 	n.warnOfShortPasswords(users)
 	return users, nil

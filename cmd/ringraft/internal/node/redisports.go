@@ -58,7 +58,7 @@ func (n *redisNode) configureTLS() {
 // configureOwnPorts opens no way around the directives. The peer port knows no users. The native port knows them, but neither bind, nor
 // the permissions of a socket, nor the certificates of Redis clients.
 func (n *redisNode) configureOwnPorts(hosts []string, port int) {
-	n.plan.NoPeerPort = !n.env.IsSet("peer")
+	n.cfg.NoPeerPort = !n.env.IsSet("peer")
 	servesLoopback := port != 0 && (slices.Contains(hosts, "127.0.0.1") || slices.Contains(hosts, "0.0.0.0") || slices.Contains(hosts, "localhost"))
 	switch {
 	case n.env.IsSet("native"):

@@ -20,6 +20,7 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/redisconf"
 	"github.com/ringraft/ringraft/internal/redis/redisstart"
 	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/internal/tempdata"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport/resp/script"
 )
@@ -98,7 +99,7 @@ func serverInvocation(parent *cli.Context, con *console.Console) (*console.Invoc
 	c := cli.NewContext(parent.App, set, nil)
 	c.Command = command
 	err := command.Before(c)
-	defaults := map[string]string{"resp-mode": "standalone", "data": "ringraft-data"}
+	defaults := map[string]string{"resp-mode": "standalone", "data": defaultData}
 	if sizing.Available(os.DirFS("/")) > 0 {
 		defaults["memory"] = "auto"
 	}
@@ -125,21 +126,28 @@ func serveAsRedis(ctx context.Context, cmd *console.Invocation, conf *redisconf.
 	if len(conf.Needless) > 0 {
 		cfg.Logger.Info("these directives are needless here, and have no effect", "directives", strings.Join(conf.Needless, " "))
 	}
-	if conf.LacksPersistence() && !cfg.Cache {
-		cfg.Logger.Info("this configuration has no persistence, but values do reach the disk, and each write waits for that; " +
-			"if they can be computed again, start a new cluster with --cache, whose writes go to the disk without a wait")
-	}
 	node := &redisNode{conf: conf, env: cmd.CLI, cfg: cfg, directives: redisconf.NewRuntime(conf, &process.logLevel)}
-	if err := node.configure(); err != nil {
+	release, err := node.openData()
+	if err != nil {
 		return err
 	}
-	node.plan.Listening = process.listening
-	node.plan.Serving = process.serving
-	return superviseNode(ctx, cmd, node.cfg, node.start)
+	err = node.configure()
+	if err == nil {
+		node.plan.Listening = process.listening
+		node.plan.Serving = process.serving
+		err = superviseNode(ctx, cmd, node.cfg, node.start)
+	}
+	if failure := release(); failure != nil {
+		return errors.Join(err, fmt.Errorf("emptying the data directory: %w", failure))
+	}
+	return err
 }
 
 // checkRedisFiles is for the command server, which loads no files of Redis.
 func checkRedisFiles(data string, log *slog.Logger) error {
+	if err := tempdata.Keep(data); err != nil {
+		return err
+	}
 	if !redisstart.IsNew(data) {
 		return redisstart.CheckLoaded(data)
 	}

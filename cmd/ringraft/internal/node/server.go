@@ -20,8 +20,8 @@ func serverCommand(con *console.Console) *cli.Command {
 		Description: `Without --id, --init and --join, the node is a cluster by itself. It serves Redis clients on
 127.0.0.1:6379 in standalone mode, and keeps its data in ./ringraft-data.
 
-Any other node needs --id, --data, --native and --peer. The first start of a new cluster names all members
-in --init. Later starts do not need it. One of three nodes may be a --witness, which needs little memory.
+Any other node needs --address, or else --id, --data, --native and --peer. The first start of a new cluster names
+all members in --init. Later starts do not need it. One of three nodes may be a --witness, which needs little memory.
 
 Each flag can also come from the environment (--native from RINGRAFT_NATIVE), or from
 the YAML file --config, whose keys are the names of the flags. Flags override the
@@ -33,9 +33,8 @@ ends it at once. A node that was removed from the cluster exits with code 0.
 Examples:
   ringraft server
   ringraft server --bind 0.0.0.0 --requirepass "$PASSWORD" --maxmemory 2gb
-  ringraft server --id n1 --data /var/lib/ringraft --slots redis \
-    --native 127.0.0.1:7401 --peer 127.0.0.1:7411 \
-    --init n1=127.0.0.1:7411,n2=127.0.0.1:7412,n3=127.0.0.1:7413
+  ringraft server --address 10.0.0.1 --certs node-n1 \
+    --requirepass-file password --init n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3
   ringraft server --config n1.yaml`,
 		Flags: serverFlags(),
 		// The environment sets what the command line leaves out, and the file what both leave out.

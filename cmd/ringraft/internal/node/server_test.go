@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -65,7 +66,7 @@ init:
   - from-flag=127.0.0.1:2
   - n2=127.0.0.1:3
 `)
-	env := map[string]string{"RINGRAFT_CONFIG": path, "RINGRAFT_DATA": "/env", "RINGRAFT_ID": "from-env", "RINGRAFT_ADVERTISE_PEER": "host:9"}
+	env := map[string]string{"RINGRAFT_CONFIG": path, "RINGRAFT_DATA": "/env", "RINGRAFT_ID": "from-env", "RINGRAFT_ADVERTISE_PEER": "host:9", "RINGRAFT_MEMORY": "0"}
 	got, err := parseServer(t, env, "--id", "from-flag")
 	want := server.Config{
 		ID: "from-flag", Data: "/env", RedisRead: "bounded=2s", RedisOrder: "connection", RedisMaxWait: 5 * time.Second, Native: "127.0.0.1:1", Peer: "127.0.0.1:2", AdvertisePeer: "host:9",
@@ -110,12 +111,22 @@ func TestServerWithoutFlagsIsOneRedis(t *testing.T) {
 	}
 }
 
+func TestOneAddressGivesAllPorts(t *testing.T) {
+	t.Parallel()
+	got, err := parseServer(t, nil, strings.Fields("--address 10.0.0.2 --init a=10.0.0.1,b=10.0.0.2,c=10.0.0.3:1 --http none --admin :9")...)
+	const want = "b ringraft-data 10.0.0.2:6379 10.0.0.2:26379 10.0.0.2:7401 10.0.0.2:7411  :9 [{a 10.0.0.1:7411} {b 10.0.0.2:7411} {c 10.0.0.3:1}] 1 true\n"
+	text := fmt.Sprintln(got.ID, got.Data, got.Redis, got.Sentinel, got.Native, got.Peer, got.HTTP, got.Admin, got.Init, got.Groups, got.ProcessMemory > 0)
+	if err != nil || text != want {
+		t.Errorf("got %q, %v; want %q", text, err, want)
+	}
+}
+
 func TestSmallStandaloneClustersHaveOneGroup(t *testing.T) {
 	t.Parallel()
 	const three = "--id a --data /d --native 127.0.0.1:1 --peer 127.0.0.1:2 --resp 127.0.0.1:3 --init a=127.0.0.1:2,b=127.0.0.1:4,c=127.0.0.1:5"
 	for flags, want := range map[string]int{
 		"":                                1,
-		three:                             4,
+		three:                             1,
 		three + " --sentinel 127.0.0.1:6": 1,
 		three + " --resp-mode standalone": 1,
 		three + " --resp-mode standalone --groups 4":                                4,
@@ -230,7 +241,9 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 		{good + " --http-hosts https://cache.example", "--http-hosts"},
 		{good + " --http-hosts a.example,", "--http-hosts"},
 		{good + " --init n1", "--init"},
-		{good + " --init n1=127.0.0.1", "--init"},
+		{good + " --init n1=127.0.0.1:x", "--init"},
+		{good + " --protected-mode off", "--protected-mode"},
+		{"--address 127.0.0.1:1", "--address"},
 		{good + " --init a/b=127.0.0.1:1", "--init"},
 		{good + " --leader-placement one", "--leader-placement"},
 		{good + " --groups 0", "--groups"},
@@ -266,7 +279,7 @@ func TestEveryFieldOfAServerHasAFlag(t *testing.T) {
 			continue
 		}
 		named := slices.ContainsFunc(flags, func(f cli.Flag) bool { return "--"+f.Names()[0] == flagOf(field.Name) })
-		if !named && field.Name != "Clock" && field.Name != "Logger" {
+		if !named && field.Name != "Clock" && field.Name != "Logger" && field.Name != "NoPeerPort" {
 			t.Errorf("%s: there is no flag %s", field.Name, flagOf(field.Name))
 		}
 	}
@@ -286,7 +299,7 @@ func TestTheLogIsTextInATerminal(t *testing.T) {
 func TestServerKnowsItsMemory(t *testing.T) {
 	t.Parallel()
 	const member = "--id n1 --data d --native :1 --peer :2"
-	for args, known := range map[string]bool{"": true, "--memory 0": false, "--maxmemory 1gb": false, member: false, member + " --memory auto": true} {
+	for args, known := range map[string]bool{"": true, "--memory 0": false, "--maxmemory 1gb": false, member: true, member + " --peer 127.0.0.1:2": false, member + " --memory auto": true} {
 		if cfg, err := parseServer(t, nil, strings.Fields(args)...); err != nil || cfg.ProcessMemory > 0 != known {
 			t.Errorf("%q: %d bytes, %v", args, cfg.ProcessMemory, err)
 		}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf16"
 
 	"github.com/gomodule/redigo/redis"
@@ -39,6 +40,12 @@ func newArchivedShell(t *testing.T, cfg server.Config) *archivedShell {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = node.Close() }) // some tests damage the archive
+	for node.Map().Epoch == 0 && t.Context().Err() == nil {
+		time.Sleep(time.Millisecond)
+	}
+	if node.Map().Archive.AwaitsRestore { // its archive has the keys of a predecessor
+		return newShellOf(t, node, cfg.Archive)
+	}
 	if err := node.Ready(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ func cachedValue(number int) string {
 
 // newCompressingShell has groups of 1 MiB, and compresses the keys under cache:.
 func newCompressingShell(t *testing.T, hash op.Hash, groups int) *archivedShell {
-	s := newArchivedShell(t, server.Config{Slots: hash.String(), Groups: groups})
+	s := newArchivedShell(t, server.Config{Slots: hash.String(), Groups: groups, MaxMemoryPolicy: "volatile-allstrings-lru"})
 	wantOutput(t, s.run("cluster config set max-bytes 1MiB"), console.ExitDone, "")
 	s.run("rule set cache: --compress").Check(t, console.ExitDone, "", "compress")
 	return s

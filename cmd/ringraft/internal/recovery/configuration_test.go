@@ -105,6 +105,30 @@ func TestRestoreOverwritesNoUserOrSetting(t *testing.T) {
 	other.want("noeviction", "AUTH ops new-password", "CONFIG GET maxmemory-policy")
 }
 
+func TestARestoreLetsNoRemovedUserIn(t *testing.T) {
+	t.Parallel()
+	const admin, app = "AUTH default first-password", "AUTH app second-password"
+	first, successor := newSite(t, 1, 1), newSite(t, 1, 1)
+	first.addAdministrator("default", "first-password")
+	first.want("OK", admin, "ACL SETUSER app on >second-password ~* +get")
+	file := first.save()
+	successor.must("snapshot restore " + file)
+	successor.Env["RINGRAFT_USER"], successor.Env["RINGRAFT_SECRET"] = "default", "first-password"
+	for _, s := range []*site{first, successor} {
+		s.want("OK", app)
+		s.must("user remove app")
+		var status struct {
+			ID string `json:"cluster_id"`
+		}
+		s.Run(t, "cluster", "status", "-o", "json").Parse(t, &status)
+		if o := s.RunWith(t, status.ID+"\n", "snapshot", "restore", "--replace", file); o.Code != console.ExitDone {
+			t.Fatalf("%+v", o)
+		}
+		s.want("WRONGPASS", app)
+		s.want("OK", admin, "ACL SETUSER app on", app)
+	}
+}
+
 func TestNoQuotaEvictsRestoredRecords(t *testing.T) {
 	t.Parallel()
 	old, wide, strict := newSite(t, 1, 1), newSite(t, 1, 4), newSite(t, 1, 1)

@@ -96,6 +96,7 @@ func TestARebuiltClusterUsesTheSameLocation(t *testing.T) {
 	second.stop()
 
 	third := newArchivedShell(t, archiving(first.dir))
+	third.run("cluster config set await-restore off").Check(t, 0, "", "")
 	third.send("set written 1")
 	third.stop()
 	fourth := newArchivedShell(t, archiving(first.dir))

@@ -54,11 +54,15 @@ func aclSetUser(c *Client, q command.Request, r *wire.Reply) error {
 	var rules aclRules
 	change := func(old access.Account) (op.SetUser, error) {
 		m := c.Server.Cluster.Map()
-		rules = c.Server.rulesOf(old)
-		rules.passwords = passwordRules{verifiers: c.Server.Users.Verifiers(), stored: findAccount(m.Users, name).Secrets}
-		if old.Name == "" {
-			rules.Name, rules.Off = name, true
+		switch {
+		case old.Name != "":
+			rules = c.Server.rulesOf(old)
+		case name == session.DefaultUser && len(m.Users) == 0:
+			rules = c.Server.rulesOf(openAccount())
+		default:
+			rules = c.Server.newRules(name)
 		}
+		rules.passwords = passwordRules{verifiers: c.Server.Users.Verifiers(), stored: findAccount(m.Users, name).Secrets}
 		for _, word := range q.Args[2:] {
 			wrong := rules.apply(string(word))
 			if wrong != "" {

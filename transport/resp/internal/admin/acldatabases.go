@@ -24,7 +24,6 @@ func isSelectRule(rule string) bool { return strings.HasPrefix(rule, selectRule)
 func (r *aclRules) setDatabases(limited bool, databases []int) {
 	r.OwnDatabases = limited
 	r.Databases = databases
-	r.exact = true
 }
 
 // parseDatabases takes what follows db=.
@@ -48,7 +47,6 @@ func (r *aclRules) addSelect(rule string) string {
 	if _, err := parseDatabase(rule[len(selectRule):]); err != nil {
 		return wrongDatabase
 	}
-	r.exact = true
 	if r.selectsAny() {
 		return ""
 	}

@@ -90,7 +90,7 @@ func (s *Server) accountsOf(users []startup.User, kept []access.Account) ([]acce
 
 // AccountOf returns the account for a line of a file. It does not quote a wrong rule, which may be a password without its >.
 func (s *Server) AccountOf(user startup.User) (access.Account, error) {
-	rules := s.rulesOf(access.Account{Name: user.Name})
+	rules := s.newRules(user.Name)
 	for _, word := range user.Rules {
 		wrong := rules.apply(word)
 		if wrong != "" {

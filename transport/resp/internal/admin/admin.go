@@ -61,11 +61,12 @@ type Config struct {
 	StatusOf    func(ctx context.Context, node string) op.NodeStatus
 	Replication func(*session.Session) []string // the lines of INFO replication
 
-	Dump       startup.Dump
-	ACLFile    startup.ACLFile
-	Directives startup.Directives
-	Logger     *slog.Logger
-	Background func(work func(context.Context)) // runs work until the server stops
+	Dump        startup.Dump
+	ACLFile     startup.ACLFile
+	AllChannels bool // new users get them
+	Directives  startup.Directives
+	Logger      *slog.Logger
+	Background  func(work func(context.Context)) // runs work until the server stops
 }
 
 // Server is the administrative state of a server.
@@ -152,7 +153,7 @@ type Subcommand struct {
 
 // UserName returns the name of the connection's user, as Redis has it.
 func (c *Client) UserName() string {
-	return cmp.Or(c.Session.Label().User, certs.UserAt(c.Socket), session.DefaultUser)
+	return cmp.Or(c.Session.Label().User, certs.OriginOf(c.Socket).User, session.DefaultUser)
 }
 
 // Record passes a command that has ended to the slow log and to HOTKEYS. See pipeline.Client.

@@ -23,7 +23,7 @@ import (
 // TestLongRulesTakeLittle: the hash of a password takes 20 ms, and a command may have a million words.
 func TestLongRulesTakeLittle(t *testing.T) {
 	t.Parallel()
-	r := aclRules{Account: access.Account{Name: "u"}}
+	r := aclRules{Account: access.Account{Name: "u"}, server: &Server{}}
 	for i := range 100_000 {
 		if wrong := r.apply(">a long password " + strconv.Itoa(i)); wrong != "" {
 			t.Fatal(wrong)
@@ -35,7 +35,7 @@ func TestLongRulesTakeLittle(t *testing.T) {
 			t.Fatalf("pattern %d: %q", i, wrong)
 		}
 	}
-	if a := r.account(op.NewestFeatures); len(a.Secrets) != access.MaxSecrets || a.Check() != nil {
+	if a := r.change(op.NewestFeatures).Account; len(a.Secrets) != access.MaxSecrets || a.Check() != nil {
 		t.Errorf("the user has %d secrets, %v; want the newest %d", len(a.Secrets), a.Check(), access.MaxSecrets)
 	}
 }

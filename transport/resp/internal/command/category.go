@@ -47,6 +47,8 @@ func (q Request) In(name string) bool {
 	switch {
 	case name == "all" || name == q.Category:
 		return true
+	case q.isHelp() && !slices.Contains(helpCategories, name):
+		return false
 	case name == "slow":
 		return !q.Has(Fast)
 	case name == "read" && q.Has(ReadOnly) && !q.Has(Script) && !q.named("memory"):

@@ -1,12 +1,14 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/resp/internal/wire"
 )
 
@@ -40,8 +42,40 @@ func (q Request) ParseDB(arg []byte) (DB, error) {
 
 func (d DB) Prefix() []byte { return database.Prefix(int(d)) }
 
-// Key returns the key that has a name in the database.
-func (d DB) Key(name []byte) []byte { return database.Key(int(d), name) }
+// Key returns the key that has a name in the database. Database 0 has no name with the prefix of another one. Such a name gets a reserved
+// key, which [Request.CheckKeys] refuses.
+func (d DB) Key(name []byte) []byte {
+	if d == 0 && HasDBPrefix(name) {
+		return foreignKey(name)
+	}
+	return database.Key(int(d), name)
+}
+
+// HasDBPrefix reports whether a name is the key of something in another database than 0.
+func HasDBPrefix(name []byte) bool {
+	db, _ := database.Split(name)
+	return db != 0
+}
+
+func foreignKey(name []byte) []byte {
+	return op.AttachedKey(0, op.PieceKind, append([]byte(foreignMark), name...))
+}
+
+// foreignMark stands in front of the name in a foreignKey.
+const foreignMark = "foreign:"
+
+// checkKey refuses a key that no client may use.
+func checkKey(key []byte) *op.Error {
+	err := op.CheckClientKey(key)
+	if err == nil {
+		return nil
+	}
+	name, _ := bytes.CutPrefix(key, foreignKey(nil))
+	if db, _ := database.Split(name); db != 0 {
+		return op.Invalid("key", "has the prefix of database %d; SELECT that database, or choose another name", db)
+	}
+	return err
+}
 
 // Under returns the prefix of the keys whose names begin with name.
 func (d DB) Under(name []byte) []byte {
@@ -75,7 +109,7 @@ func (d DB) Names(keys [][]byte) (names [][]byte) {
 
 // Enter puts the keys of the selected database in the place of the names that the client has sent.
 func (q Request) Enter() {
-	if q.DB == 0 && !slices.ContainsFunc(q.Args, func(arg []byte) bool { return len(arg) == 0 }) || q.Has(PubSub) {
+	if q.DB == 0 && !slices.ContainsFunc(q.Args, isNoPlainName) || q.Has(PubSub) {
 		return
 	}
 	for key := range q.Keys.of(q.Args) {
@@ -88,6 +122,9 @@ func (q Request) Enter() {
 		}
 	}
 }
+
+// isNoPlainName reports whether an argument would differ from its key in database 0.
+func isNoPlainName(arg []byte) bool { return len(arg) == 0 || HasDBPrefix(arg) }
 
 // runSelect only answers a SELECT in a transaction or script. Those give the following commands their database, see NextDB.
 func runSelect(_ *Tx, q Request, r *wire.Reply) error {

@@ -150,14 +150,10 @@ func (q Request) flagNames() (names []string) {
 var helpCategories = strings.Fields("keyspace stream slow connection scripting")
 
 func (q Request) categoryNames() (names []string) {
-	candidates := shownCategories
-	switch {
-	case q.needsSubcommand():
+	if q.needsSubcommand() {
 		return []string{"@slow"}
-	case q.isHelp():
-		candidates = helpCategories
 	}
-	for _, name := range candidates {
+	for _, name := range shownCategories {
 		if q.In(name) {
 			names = append(names, "@"+name)
 		}

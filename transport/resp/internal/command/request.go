@@ -129,13 +129,13 @@ func (q Request) AppendUsedKeys(list [][]byte) [][]byte {
 // CheckKeys refuses keys that clients may not use, or not this user. All commands go through here, also those of scripts.
 func (q Request) CheckKeys(u *access.User) *op.Error {
 	for key := range q.Keys.of(q.Args) {
-		if err := op.CheckClientKey(*key); err != nil {
+		if err := checkKey(*key); err != nil {
 			return err
 		}
 	}
 	if q.Counted > 0 && !q.Has(Script) { // not for scripts, whose commands are checked
 		for _, key := range q.KeyArgs() {
-			if err := op.CheckClientKey(key); err != nil {
+			if err := checkKey(key); err != nil {
 				return err
 			}
 		}

@@ -27,6 +27,8 @@ type entry struct {
 	sent     time.Time
 	followed bool // the client has popped again
 	closed   bool // the reply has arrived, and then the connection was closed
+	quiet    bool // no command that was sent before the reply is still waiting
+	taken    bool // the tracker is confirming it
 }
 
 // NewLedger returns the ledger of a connection. acknowledged returns how many bytes the client's system has got at least, or -1 if the
@@ -66,8 +68,9 @@ func (l *Ledger) Close() {
 	}
 }
 
-// takeDue returns the deliveries to confirm, and how many are left. It drops those whose elements must return.
-func (l *Ledger) takeDue(away []string) (keys [][]byte, left int) {
+// takeDue returns the deliveries to confirm, and how many are left. They stay until the next call, so that a write does not overtake their
+// confirmation. It drops those whose elements must return. unsettled says that a node was away lately.
+func (l *Ledger) takeDue(away []string, unsettled bool) (keys [][]byte, left int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !slices.Equal(away, l.away) {
@@ -75,17 +78,24 @@ func (l *Ledger) takeDue(away []string) (keys [][]byte, left int) {
 		l.awayChanged = time.Now()
 	}
 	acknowledged := l.acknowledged()
-	l.entries = slices.DeleteFunc(l.entries, func(e entry) bool {
+	kept := l.entries[:0] // not overwritten: a filter in place
+	for _, e := range l.entries {
+		nearFailover := unsettled && !l.awayChanged.Add(registerTime).Before(e.sent)
 		switch {
+		case e.taken:
 		case !e.closed && e.end > acknowledged:
 			l.send() // otherwise the reply waits for the rest of its pipeline, which can outlast the delivery
-			return acknowledged < 0
+			if acknowledged >= 0 {
+				kept = append(kept, e)
+			}
 		case !e.followed && time.Since(e.sent) < registerTime:
-			return false
-		case e.followed || !e.closed || l.awayChanged.Add(registerTime).Before(e.sent):
+			kept = append(kept, e)
+		case e.followed || !e.closed || !nearFailover:
+			e.taken = true
+			kept = append(kept, e)
 			keys = append(keys, e.key)
 		}
-		return true
-	})
+	}
+	l.entries = kept
 	return keys, len(l.entries)
 }

@@ -1,8 +1,11 @@
 package delivery
 
 import (
+	"slices"
+
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/rule"
 )
 
 // mapRules finds the rules of one cluster map.
@@ -11,19 +14,25 @@ type mapRules struct {
 	matcher *rulematch.Matcher
 }
 
-// Covers reports whether the popped elements of all these keys return if their reply is lost. A rule can turn that off.
+// Covers reports whether a blocking pop of these keys comes back if its reply is lost. A rule can turn that off.
 func (t *Tracker) Covers(keys ...[]byte) bool {
+	return !slices.ContainsFunc(keys, func(key []byte) bool { return t.ruleOf(key).NoRedelivery }) && t.Enabled()
+}
+
+// CoversAllPops reports whether a rule asks the same for the pops of a key that do not block.
+func (t *Tracker) CoversAllPops(key []byte) bool { return t.ruleOf(key).Redelivery }
+
+// ruleOf returns the zero Rule for a key without one.
+func (t *Tracker) ruleOf(key []byte) rule.Rule {
 	m := t.cluster.Map()
 	rules := t.rules.Load()
 	if rules == nil || rules.source != m {
 		rules = &mapRules{source: m, matcher: rulematch.New(m.Rules)}
 		t.rules.Store(rules)
 	}
-	for _, key := range keys {
-		i := rules.matcher.Match(key)
-		if i != rulematch.None && m.Rules[i].NoRedelivery {
-			return false
-		}
+	i := rules.matcher.Match(key)
+	if i == rulematch.None {
+		return rule.Rule{}
 	}
-	return t.Enabled()
+	return m.Rules[i]
 }

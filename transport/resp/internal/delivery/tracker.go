@@ -1,12 +1,15 @@
 // Package delivery confirms that popped elements have reached their clients.
 //
-// Elements that are popped for a client are lost if this node dies before the client has them. So the cluster keeps them in a delivery, see
+// The elements of a blocking pop are lost if this node dies before the client has them. So the cluster keeps them in a delivery, see
 // op.Pop. Unless the node confirms it, the elements return to their collection. The node does so once the client's system has acknowledged
 // the reply, and
 //
+//   - the client has sent a write since it had the reply (receipts.go). Or
 //   - the client pops again. Before that, a library registers the job that it has got. If it cannot, it forgets the job. Or
-//   - two seconds have passed. But if the client has closed the connection, and another node has died or returned since its previous pop,
-//     the elements return: Celery registers jobs at any node, and closes all connections if that fails.
+//   - two seconds have passed. But if the client has closed the connection near a failover, the elements return: Celery registers jobs at
+//     any node, and closes all connections if that fails.
+//
+// Other pops are final, unless a rule asks for deliveries.
 //
 // See docs/decisions/0072-deliveries.md.
 package delivery
@@ -48,6 +51,8 @@ type Tracker struct {
 	lastNumber atomic.Uint64
 	rules      atomic.Pointer[mapRules]
 	confirming sync.WaitGroup
+
+	nodes nodeWatch
 
 	mu      sync.Mutex
 	ledgers map[*Ledger]bool // those that may have deliveries; nil: no goroutine confirms
@@ -108,10 +113,11 @@ func (t *Tracker) confirmAll() {
 // takeDue returns the deliveries to confirm. If there are no more, the next one starts another goroutine.
 func (t *Tracker) takeDue() (keys [][]byte, more bool) {
 	away := t.away()
+	unsettled := t.nodes.look(away)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for l := range t.ledgers {
-		due, left := l.takeDue(away)
+		due, left := l.takeDue(away, unsettled)
 		keys = append(keys, due...)
 		if left == 0 {
 			delete(t.ledgers, l)
@@ -121,6 +127,28 @@ func (t *Tracker) takeDue() (keys [][]byte, more bool) {
 		t.ledgers = nil
 	}
 	return keys, t.ledgers != nil
+}
+
+// WatchNodes notes when nodes die and return. Call it about once a second.
+func (t *Tracker) WatchNodes() { t.nodes.look(t.away()) }
+
+// failoverTime is for how long after a node's return clients may still fail at it.
+const failoverTime = 10 * time.Second
+
+// nodeWatch knows when a node was last away.
+type nodeWatch struct {
+	mu       sync.Mutex
+	lastAway time.Time
+}
+
+// look takes the nodes that are away, and reports whether any was away within failoverTime.
+func (w *nodeWatch) look(away []string) (unsettled bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(away) > 0 {
+		w.lastAway = time.Now()
+	}
+	return time.Since(w.lastAway) < failoverTime
 }
 
 // away returns the nodes that this one does not reach.

@@ -148,6 +148,7 @@ func (c *testConn) ServesReads([]byte) bool                       { return true 
 func (c *testConn) Admits(*command.Spec) bool                     { return true }
 func (c *testConn) StepEnded()                                    {}
 func (c *testConn) Redirect([]byte) error                         { return nil }
+func (c *testConn) HasInput() bool                                { return false }
 func (c *testConn) Wake()                                         {}
 func (c *testConn) WillRead(command.Request)                      {}
 func (c *testConn) Receivers(context.Context, bool, []byte) int64 { return 0 }

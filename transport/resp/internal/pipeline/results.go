@@ -40,7 +40,12 @@ func (p *Pipeline) queueReplies() {
 		if ended == 0 {
 			ended = p.client.Uptime()
 		}
-		p.queueReply(&b.units[b.next], ended)
+		u := &b.units[b.next]
+		isQuiet := u.delivery != nil && b.next == len(b.units)-1 && !p.client.HasInput() // later, the client may have answered already
+		p.queueReply(u, ended)
+		if isQuiet {
+			p.deliveries.NoteQuiet()
+		}
 		b.next++
 		p.releaseOwnMessages(b.pending())
 	}
@@ -71,6 +76,7 @@ func (p *Pipeline) queueReply(u *unit, ended time.Duration) {
 	end, open := p.replies.position()
 	if open { // otherwise the reply may have been dropped, so the elements must return
 		p.deliveries.Add(u.delivery, end)
+		p.mayGetReceipt = true
 	}
 }
 

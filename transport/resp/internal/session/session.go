@@ -148,6 +148,9 @@ func (s *Session) Relabel(change func(*Label)) {
 // User returns the user whose rights apply.
 func (s *Session) User() *access.User { return s.Options.User }
 
+// IsAdmitted reports whether the client has logged in, or need not.
+func (s *Session) IsAdmitted() bool { return s.User().MayAll() || s.User().Name() != "" }
+
 // LogIn changes the user, unless that user has too many connections.
 func (s *Session) LogIn(u *access.User) error {
 	u = u.ForRedis()

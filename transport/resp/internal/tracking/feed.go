@@ -71,18 +71,16 @@ func (f *feed) Changed(group uint64, events []op.Event) {
 	for i := range events {
 		e := &events[i]
 		f.heard.Note(e)
-		names := x.namesOf(e.Key)
+		name := nameOf(e.Key)
 		for _, t := range slices.Clone(x.keepers[string(e.Key)]) {
 			if !t.keys[string(e.Key)].shows(e) && !t.holds(e) {
 				x.forget(t, string(e.Key))
-				told[t] = append(told[t], names...)
+				told[t] = append(told[t], name)
 			}
 		}
-		for _, name := range names {
-			for t := range x.listeners(name) {
-				if t.hearsAllOf(group) && t.user.Reads(e.Key) && !t.holds(e) {
-					told[t] = append(told[t], name)
-				}
+		for t := range x.listeners(name) {
+			if t.hearsAllOf(group) && t.user.Reads(e.Key) && !t.holds(e) {
+				told[t] = append(told[t], name)
 			}
 		}
 	}

@@ -25,7 +25,6 @@ type Table struct {
 	ctx       context.Context // ends the followers
 	cluster   *caller.Caller
 	replicas  Replicas
-	namesOf   func(key []byte) [][]byte
 	followers sync.WaitGroup
 
 	mu        sync.Mutex
@@ -41,9 +40,15 @@ type Table struct {
 // Replicas are those of this node. shard.Replicas documents the method.
 type Replicas interface{ Applied(group uint64) uint64 }
 
-// NewTable returns a table without clients. namesOf returns how clients name a key.
-func NewTable(ctx context.Context, cluster *caller.Caller, replicas Replicas, namesOf func(key []byte) [][]byte) *Table {
-	return &Table{ctx: ctx, cluster: cluster, replicas: replicas, namesOf: namesOf}
+// NewTable returns a table without clients.
+func NewTable(ctx context.Context, cluster *caller.Caller, replicas Replicas) *Table {
+	return &Table{ctx: ctx, cluster: cluster, replicas: replicas}
+}
+
+// nameOf returns how clients name a key. As in Redis, that does not tell its database.
+func nameOf(key []byte) []byte {
+	_, name := database.Split(key)
+	return name
 }
 
 // Wait waits for the table's goroutines, after its context has ended.
@@ -124,7 +129,7 @@ func (x *Table) Answered(t *Client, seen []Read) {
 		slot := groups.SlotOf(s.Key)
 		switch {
 		case !x.listening.coversLocked(t, groups.GroupOf(slot), s):
-			changed = append(changed, x.namesOf(bytes.Clone(s.Key))...)
+			changed = append(changed, nameOf(bytes.Clone(s.Key)))
 		case !t.Broadcast:
 			x.keep(t, slot, s)
 		}

@@ -81,7 +81,7 @@ func (x *Table) Wrote(t *Client, keys [][]byte, written []Read) {
 			continue
 		}
 		w.held = nil
-		told[t] = append(told[t], x.namesOf(key)...)
+		told[t] = append(told[t], nameOf(key))
 		x.forget(t, string(key))
 	}
 	if len(written) > MaxOwnWrites && !t.NoLoop {
@@ -95,6 +95,7 @@ func (x *Table) Wrote(t *Client, keys [][]byte, written []Read) {
 // program may write on one connection of its pool, and read on another.
 func (x *Table) invalidateWritten(writer *Client, change Read, told map[*Client][][]byte) {
 	key := string(change.Key)
+	name := nameOf(change.Key)
 	before := len(told[writer])
 	for _, t := range slices.Clone(x.keepers[key]) {
 		current := change.Version != 0 && t.keys[key].Version >= change.Version
@@ -102,12 +103,10 @@ func (x *Table) invalidateWritten(writer *Client, change Read, told map[*Client]
 			continue
 		}
 		x.forget(t, key)
-		told[t] = append(told[t], x.namesOf(change.Key)...)
+		told[t] = append(told[t], name)
 	}
-	for _, name := range x.namesOf(change.Key) {
-		if !writer.NoLoop && writer.listensTo(name) && writer.user.Reads(change.Key) {
-			told[writer] = append(told[writer], name)
-		}
+	if !writer.NoLoop && writer.listensTo(name) && writer.user.Reads(change.Key) {
+		told[writer] = append(told[writer], name)
 	}
 	w := writer.writes[key]
 	if w == nil {

@@ -5,7 +5,7 @@
  *   limit: number, lag: number, clients: number, redis: string, rss: number, disk_used: number, disk_size: number,
  *   witness: boolean}} ClusterNode
  * @typedef {{prefix: string, default: boolean, evict: string, max_bytes: number, no_flush: boolean, no_redelivery: boolean,
- *   compress: boolean, keys: number, bytes: number, saved: number,
+ *   redelivery: boolean,   compress: boolean, keys: number, bytes: number, saved: number,
  *   hits: number, misses: number, evicted: number}} Rule
  */
 

@@ -87,7 +87,8 @@ function ruleRow(rule, memory) {
   const rest = memory.rules.length > 1 ? "All other keys" : "All keys";
   return [
     rule.default ? rest : make("a", { class: "code", href: link("keys", { db, q: searchFor(name) }) }, readable(prefix) || "(database 0)"),
-    make("span", {}, tag(rule.evict), " ", rule.no_flush ? tag("no flush") : "", " ", rule.no_redelivery ? tag("no redelivery") : "", " ", compressionTag(rule)),
+    make("span", {}, tag(rule.evict), " ", rule.no_flush ? tag("no flush") : "", " ", rule.no_redelivery ? tag("no redelivery") : "",
+      rule.redelivery ? tag("redelivery") : "", " ", compressionTag(rule)),
     make("span", { class: "usage" }, bar(rule.bytes, limit, refusesSoon ? "bad" : ""), `${size(rule.bytes)} of ${size(limit)}${rule.max_bytes ? "" : " shared"}`),
     count(rule.keys), hits === null ? "–" : percent(hits), count(rule.evicted),
   ];
