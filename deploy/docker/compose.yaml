@@ -1,4 +1,4 @@
-# Three nodes on one machine, for tests: docker compose -f deploy/docker/compose.yaml up
+# Three nodes on one machine, for tests: RINGRAFT_SECRET=PASSWORD docker compose -f deploy/docker/compose.yaml up
 # Nothing is encrypted. For more than tests, use certificates: see docs/reference/security.md.
 x-node: &node
   build: {context: ../.., dockerfile: deploy/docker/Dockerfile}
@@ -10,13 +10,16 @@ x-environment: &environment
   RINGRAFT_PEER: 0.0.0.0:7411
   RINGRAFT_RESP: 0.0.0.0:6379
   RINGRAFT_RESP_CLUSTER: 0.0.0.0:7000 # for cluster clients in this network
-  RINGRAFT_SLOTS: compatible # Go clients of every release can use a new cluster. See docs/reference/slots.md
-  RINGRAFT_LEADER_PLACEMENT: together # so cluster clients reach the leader with any hash
+  RINGRAFT_LEADER_PLACEMENT: together # so cluster clients also reach the leader of an older cluster
   RINGRAFT_HTTP: 0.0.0.0:7431
   RINGRAFT_ADMIN: 0.0.0.0:7441
   RINGRAFT_HTTP_HOSTS: "n1,n2,n3" # beside addresses and localhost. Other names would let web pages in
   RINGRAFT_IDLE_IF_REMOVED: "true" # else Docker would restart a removed node again and again
   RINGRAFT_INSECURE: "true"
+  RINGRAFT_MEMORY: 1GiB # the nodes share a machine
+  RINGRAFT_REQUIREPASS: ${RINGRAFT_SECRET:?choose a password for the user default}
+  RINGRAFT_USER: default # this and the next are for commands in the containers
+  RINGRAFT_SECRET: ${RINGRAFT_SECRET}
 services:
   n1:
     <<: *node

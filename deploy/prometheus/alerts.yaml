@@ -216,7 +216,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A new cluster refuses clients until it is restored
-          description: If no restore is under way, run ringraft snapshot restore, or read the log of a node with --archive-restore; to start empty, set await-restore to off.
+          description: If no restore is under way, run ringraft snapshot restore, or read the log of a node with --archive-restore; to start empty, run ringraft cluster config set await-restore off.
       - alert: RingraftArchiveNeedsAttention
         expr: max(ringraft_problems{kind="archive"}) > 0
         for: 15m
@@ -360,7 +360,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Keys without a TTL were evicted, and nobody has chosen a policy
-          description: Programs may have lost data. Run `ringraft cluster config set maxmemory-policy POLICY`. noeviction and volatile-lru keep such keys. Any choice ends this alert, also the default volatile-allstrings-lru.
+          description: Programs may have lost data. Run `ringraft cluster config set maxmemory-policy POLICY`. noeviction and volatile-lru keep such keys. Any choice ends this alert, also the present volatile-allstrings-lru.
 
   - name: ringraft-scale
     rules:

@@ -153,7 +153,7 @@ func TestChartWithAWitness(t *testing.T) {
 	if *chartFlag == "" {
 		t.Skip("needs helm: run .ci/run chart")
 	}
-	rendered, err := exec.Command("helm", "template", "ringraft", chartDir, "--set", "nodes=2,initialNodes=2,witness.enabled=true").Output()
+	rendered, err := exec.Command("helm", "template", "ringraft", chartDir, "--set", "nodes=2,initialNodes=2,witness.enabled=true,password.generate=false,protectedMode=true").Output()
 	file := filepath.Join(t.TempDir(), "chart.yaml")
 	if err = errors.Join(err, os.WriteFile(file, rendered, 0o600)); err != nil {
 		t.Fatal(err)

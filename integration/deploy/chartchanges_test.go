@@ -26,6 +26,7 @@ type chartChange struct {
 	offline   bool   // Helm cannot see Kubernetes
 	objects   string // entries of a map in YAML
 	values    string // the same
+	asItIs    bool   // otherwise protectedMode is true, so that an upgrade needs no login
 	has, lack []string
 	refusal   string
 }
@@ -71,6 +72,20 @@ func chartChanges() map[string]chartChange {
 		"a sync of an installed release": {
 			offline: true, install: true, values: "helmTemplate: {selectorExcludesWitness: true}, storage: {size: 15Gi}, resources: {limits: {memory: 4Gi}}",
 			has: []string{"operator: NotIn", "storage: 15Gi"},
+		},
+
+		"an open release": {asItIs: true, objects: five, values: "nodes: 5", refusal: "protectedMode=false"},
+		"a release that stays open": {
+			asItIs: true, objects: five, values: "nodes: 5, protectedMode: false", has: []string{`PROTECTED_MODE, value: "no"`}, lack: []string{"REQUIREPASS"},
+		},
+		"a first install": {
+			asItIs: true, install: true, values: "password: {generate: null}, serviceMonitor: {enabled: true}",
+			has: []string{"  password: ", "RINGRAFT_REQUIREPASS", "basicAuth"},
+		},
+		"a password that the install has made": {
+			asItIs: true, values: "password: {generate: null}", has: []string{"RINGRAFT_REQUIREPASS"}, lack: []string{"  password: "},
+			objects: "Secret/ringraft-password: {kind: Secret}, StatefulSet/ringraft: {spec: {template: {spec: {containers: " +
+				"[{env: [{name: RINGRAFT_REQUIREPASS, valueFrom: {secretKeyRef: {name: ringraft-password}}}]}]}}}}",
 		},
 
 		"users without a record": {values: "users: [" + ops + ", {name: shop}]", has: []string{`{"may":"","name":"shop","reads":"","writes":""}`}},
@@ -156,6 +171,9 @@ func (c chartChange) check(t *testing.T, chart string) {
 	objects := "Service/: {items: []}, " + c.objects
 	if c.offline {
 		objects = ""
+	}
+	if !c.asItIs {
+		helm.Args = append(helm.Args, "--set", "protectedMode=true")
 	}
 	helm.Stdin = strings.NewReader(fmt.Sprintf("{%s, global: {objects: {%s}}}", c.values, objects))
 	out, err := helm.CombinedOutput()

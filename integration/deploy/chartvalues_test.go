@@ -75,7 +75,7 @@ func checkValuesOfChartWithoutSchema(t *testing.T) {
 func checkChartValues(t *testing.T) {
 	t.Parallel()
 	const memory, clients = "RINGRAFT_MEMORY, value: ", "RINGRAFT_CLIENT_MEMORY, value: "
-	if out, err := exec.Command("helm", "template", chartDir, "--is-upgrade").CombinedOutput(); err != nil || strings.Contains(string(out), "26379") || !strings.Contains(string(out), "storage: 10Gi") {
+	if out, err := exec.Command("helm", "template", chartDir, "--is-upgrade", "--set", "protectedMode=false").CombinedOutput(); err != nil || strings.Contains(string(out), "26379") || !strings.Contains(string(out), "storage: 10Gi") {
 		t.Errorf("an upgrade must not add Sentinels or change volumes: %v\n%s", err, out)
 	}
 	for name, c := range map[string]struct {
@@ -185,8 +185,7 @@ func checkChartValues(t *testing.T) {
 			[]string{"ignores these values: fullnameOverride, storage.class, users[0].password."}, []string{"renamed"},
 		},
 		"a new install":   {"", []string{`RINGRAFT_SENTINEL_NAME, value: "mymaster"`, "port: 26379"}, nil},
-		"no policy":       {"environment: null", []string{"Choose what a full cluster evicts"}, nil},
-		"a policy":        {"environment: {RINGRAFT_MAXMEMORY_POLICY: noeviction}", nil, []string{"Choose what"}},
+		"no environment":  {"environment: null", []string{"RINGRAFT_REQUIREPASS"}, nil},
 		"no Sentinel":     {"sentinel: {enabled: false}", nil, []string{"26379"}},
 		"own --memory":    {"environment: {RINGRAFT_MEMORY: 1GiB}", []string{memory + `"1GiB"`}, nil},
 		"digits":          {"{image: {tag: 20261226}, users: [{name: 7, may: admin}]}", []string{`"ringraft:20261226"`, "name: ringraft\n          image: \"ringraft:20261226\"", `\"name\":\"7\"`}, nil},
@@ -233,7 +232,8 @@ func checkWrongChartValues(t *testing.T) {
 		`insecure: "false"`:                  "insecure",
 		"resources: {limits: {memory: 3GB}}": "3GB is no size",
 		"networkPolicy: {enabled: true, clients: [{app: shop}]}":  "app",
-		"redisTLS: {enabled: false}":                              "password.secret",
+		"{redisTLS: {enabled: false}, protectedMode: false}":      "password.secret",
+		"password: {generate: false}":                             "protectedMode",
 		"{insecure: true, redisTLS: {enabled: true}}":             "needs a certificate",
 		"{insecure: true, certs: {certManager: {enabled: true}}}": "insecure",
 	} {

@@ -110,9 +110,9 @@ var pageHints = map[string][]hint{
 	"docs/production.md": {
 		{at: "cert cluster", anew: true, program: startS3, before: []string{"PASSWORD=secret ARCHIVE=s3://bucket/prod"}},
 		{at: ">password"},
-		{at: "server --id n1", before: []string{"cp -r certs/node-* ."}, as: "%s &"},
-		{at: "server --id n2", as: "%s &"},
-		{at: "server --id n3", as: "%s &", until: "RINGRAFT_SECRET=secret " + isHealthy + " --certs certs --user default"},
+		{at: "--certs node-n1", before: []string{"cp -r certs/node-* ."}, as: "%s &"},
+		{at: "--certs node-n2", as: "%s &"},
+		{at: "--certs node-n3", as: "%s &", until: "RINGRAFT_SECRET=secret " + isHealthy + " --certs certs --user default"},
 		{at: "cluster health", repeat: true},
 		{at: "get-master-addr-by-name", repeat: true, varies: `"[\d.]+"`},
 		{at: "archive verify", repeat: true},
@@ -149,14 +149,14 @@ var pageHints = map[string][]hint{
 		}},
 		{at: `RINGRAFT_SECRET="$NEW_PASSWORD"`, as: withRedisCLI + " && ringraft user list >/dev/null"},
 		{at: "cert cluster", anew: true, program: startS3, before: []string{
-			`echo $$ >single.pid; exec "$PROGRAM" server --resp 127.0.0.1:6379 --native 127.0.0.1:7401 --peer 127.0.0.1:7419 &`,
+			`echo $$ >single.pid; exec "$PROGRAM" server --resp 127.0.0.1:6379 --native 127.0.0.1:7401 &`,
 			"ringraft set greeting hello", "lose single",
 		}},
-		{at: "server --id single", before: []string{
+		{at: "--id single", before: []string{
 			"cp -r certs/node-* . && echo secret >password", "ARCHIVE=s3://bucket/prod RINGRAFT_SECRET=secret RINGRAFT_USER=default RINGRAFT_CERTS=certs",
 		}, as: "%s &", until: "ringraft get greeting"},
-		{at: "server --id n2", as: "%s &"},
-		{at: "server --id n3", as: "%s &"},
+		{at: "--certs node-n2", as: "%s &"},
+		{at: "--certs node-n3", as: "%s &"},
 		{at: "cluster health", repeat: true},
 	},
 	"docs/scale.md": {

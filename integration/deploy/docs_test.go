@@ -186,6 +186,7 @@ func openTerminal(t *testing.T) *terminal {
 // localize replaces the addresses and paths of a page by those of the terminal, and rr_… by the secret that was printed.
 func (term *terminal) localize(text string) string {
 	text = strings.ReplaceAll(text, "s3://bucket/", "s3://"+fakes3.Bucket+"/")
+	text = pageHost.ReplaceAllStringFunc(text, withUsualPorts)
 	text = pagePath.ReplaceAllString(text, " .$1")
 	text = pageSecret.ReplaceAllString(text, "$$(grep -h ^$1 out.*)")
 	return pageAddress.ReplaceAllStringFunc(text, func(address string) string {
@@ -203,6 +204,21 @@ func (term *terminal) localize(text string) string {
 		}
 		return "127.0.0.1:" + local
 	})
+}
+
+var pageHost = regexp.MustCompile(`--(address|join|init) \S*10\.0\.0\.\d(\s|$)`)
+
+// withUsualPorts spells out what a flag with hosts implies. The machines of a page share one address and directory here.
+func withUsualPorts(flag string) string {
+	host, isAddress := strings.CutPrefix(strings.TrimSpace(flag), "--address ")
+	if !isAddress {
+		return regexp.MustCompile(`10\.0\.0\.\d`).ReplaceAllString(flag, "$0:7411")
+	}
+	ports := "--address 127.0.0.1 --resp H:6379 --sentinel H:26379 --native H:7401 --peer H:7411 --http H:7431 --admin H:7441 "
+	if host != "10.0.0.1" {
+		ports += "--data data-" + host[len(host)-1:] + " "
+	}
+	return strings.ReplaceAll(ports, "H", host)
 }
 
 // follow does what a reader does with a command, and checks the result.

@@ -16,7 +16,7 @@ scaleDown:
 initialNodes: 3
 # Replicas of each group, and groups. They count only when the cluster forms.
 replicas: 3
-groups: null # 1 with Sentinel or cache if all nodes hold all data, otherwise 4. With maxBytes always 4
+groups: null # 1 if all nodes hold all data, otherwise 4. With maxBytes always 4
 # How many replicas of each group hold its keys in memory, a majority at least. It counts only when the cluster forms.
 memoryCopies: null # all
 # The contents can be computed again: writes wait for no disk, and after a power cut of most nodes, the cluster serves again by itself,
@@ -26,8 +26,8 @@ cache: false
 compress: false
 # How long a master may be silent before it is replaced, such as 3s. Raise it if pods stall. A crashed one is replaced at once.
 downAfter: null # 500ms, and up to 2.5s after repeated stalls
-# The hash of a new cluster: redis or xxhash. Choose redis, and do not change it later.
-slots: "" # redis with redisCluster, otherwise xxhash; an existing cluster keeps its own
+# The hash of a new cluster: redis or xxhash. Do not change it later.
+slots: "" # redis; an existing cluster keeps its own
 
 # One more pod that votes and is a Sentinel, but holds no keys in memory. Its volume is as large as a node's.
 # With initialNodes: 2 and nodes: 2, it forms the new cluster with them. With any other initialNodes, it joins.
@@ -57,12 +57,14 @@ certs:
     enabled: false
     # By default the chart creates a CA. Another issuer must sign for this cluster alone, and must fill in ca.crt.
     issuerRef: {} # {name: ringraft, kind: Issuer}
-# Use no certificates. Whoever reaches a pod can then read and change all data.
+# Use no certificates. Nothing is then encrypted, and the nodes trust the network between them.
 insecure: false
+# Without a password or users in these values, choose: false lets everybody in. true asks for a certificate, or for a user from elsewhere.
+protectedMode: null
 
 # A Secret with the password of the default user, as with requirepass in Redis.
 password:
-  generate: false # the chart makes the Secret if it is missing, by default as NAME-password
+  generate: null # the chart makes the Secret if it is missing, by default as NAME-password. true at an install without another login
   secret: ""
   key: password
 
@@ -72,8 +74,8 @@ redisTLS:
   secret: "" # an existing Secret with tls.crt and tls.key, in place of the node's certificate
   minVersion: "" # "1.2" for old clients
 
-# Users of the cluster. Without any, whoever reaches a port for clients may do everything. The first one must be
-# an administrator. They log in with their certificates, or with a password from a Secret.
+# Users of the cluster. The first one must be an administrator.
+# They log in with their certificates, or with a password from a Secret.
 # An upgrade changes only the fields that are named here, and resets those that you have deleted here.
 #   - {name: ops, may: admin}
 #   - {name: shop, writes: "shop:", reads: "prices:", may: scan, password: {secret: shop, key: password}}
@@ -152,7 +154,7 @@ zones:
   label: topology.kubernetes.io/zone
 
 # More flags of "ringraft server", and other variables:
-#   RINGRAFT_MAXMEMORY_POLICY: noeviction
+#   RINGRAFT_MAXMEMORY_POLICY: volatile-lru
 #   AWS_SECRET_ACCESS_KEY: {valueFrom: {secretKeyRef: {name: s3, key: secret}}}
 environment: {}
 envFrom: []
@@ -172,7 +174,7 @@ networkPolicy:
 serviceMonitor:
   enabled: false # needs the Prometheus operator
   labels: {}
-  # More fields of the endpoint, for example basicAuth in a cluster that has users.
+  # More fields of the endpoint, for example basicAuth. A generated password is used by default.
   endpoint: {}
 
 # The alerts of deploy/prometheus/alerts.yaml. They cover all releases that one Prometheus scrapes, so enable them once.

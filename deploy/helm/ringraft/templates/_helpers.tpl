@@ -41,9 +41,9 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- /* The valueFrom of the default user's password, as YAML, or nothing. */}}
 {{- define "passwordSource" -}}
 {{- $secret := (.Values.password).secret }}
-{{- if (.Values.password).generate }}{{ $secret = $secret | default (printf "%s-password" (include "name" .)) }}{{ end }}
+{{- if include "generatesPassword" . }}{{ $secret = $secret | default (printf "%s-password" (include "name" .)) }}{{ end }}
 {{- with $secret -}}
-secretKeyRef: {name: {{ . | quote }}, key: {{ $.Values.password.key | default "password" | quote }}}
+secretKeyRef: {name: {{ . | quote }}, key: {{ ($.Values.password).key | default "password" | quote }}}
 {{- end }}
 {{- end }}
 
@@ -243,7 +243,7 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
   "storage" "size className"
   "zones" "label"
   "serviceMonitor" "enabled labels endpoint" }}
-{{- $others := list "global" "enabled" "nodes" "initialNodes" "replicas" "groups" "slots" "insecure" "password" "redisTLS" "users" "adminSecret"
+{{- $others := list "global" "enabled" "nodes" "initialNodes" "replicas" "groups" "slots" "insecure" "protectedMode" "password" "redisTLS" "users" "adminSecret"
   "archive" "resources" "maxBytes" "terminationGracePeriodSeconds" "clusterDomain" "environment" "envFrom" "networkPolicy"
   "nodeSelector" "tolerations" "podAnnotations" "affinity" "priorityClassName" "extraVolumes" "extraVolumeMounts"
   "recovery" "serviceAccountName" "podLabels" "witness" "downAfter" "memoryCopies" "cache" "compress" "pruneUsers" "minReadySeconds" "topologySpreadConstraints" }}

@@ -13,6 +13,31 @@
 {{ include "existing" (list . "v1" "Service" (include "name" .)) }}
 {{- end }}
 
+{{- /* "true" if the values name a password or users. */}}
+{{- define "namesLogin" -}}
+{{- $environment := .Values.environment | default dict }}
+{{- if or (.Values.password).secret .Values.users $environment.RINGRAFT_REQUIREPASS $environment.RINGRAFT_REQUIREPASS_FILE }}true{{ end }}
+{{- end }}
+
+{{- /* "true" if the chart makes the password. Unasked, it does so only at an install: the clients of a running release would not have it. */}}
+{{- define "generatesPassword" -}}
+{{- $chosen := (.Values.password).generate }}
+{{- if not (kindIs "invalid" $chosen) }}
+{{- if eq (toString $chosen) "true" }}true{{ end }}
+{{- else if not (.Values.password).secret }}
+{{- $nodes := include "existingNodes" . | fromJson }}
+{{- $decided := or (include "namesLogin" .) .Values.envFrom (eq (toString .Values.protectedMode) "false") }}
+{{- $generates := and .Release.IsInstall (not $nodes) (not $decided) }}
+{{- range dig "spec" "template" "spec" "containers" list $nodes }}
+{{- range .env }}
+{{- $secret := dig "valueFrom" "secretKeyRef" "name" "" . }}
+{{- if and (eq .name "RINGRAFT_REQUIREPASS") (eq $secret (printf "%s-password" (include "name" $))) }}{{ $generates = true }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if $generates }}true{{ end }}
+{{- end }}
+{{- end }}
+
 {{- /* "true" if a generated Secret that Helm does not find is really missing. Otherwise a new one would replace it. */}}
 {{- define "createsSecrets" -}}
 {{ if or (include "connected" .) (include "section" .Values.helmTemplate | fromJson).createSecrets }}true{{ end }}

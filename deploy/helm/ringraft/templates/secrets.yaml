@@ -6,7 +6,7 @@
 {{- end }}
 {{- end }}
 {{- $creates := include "createsSecrets" . }}
-{{- if and (not $creates) (or (include "generatesCerts" .) (.Values.password).generate) }}
+{{- if and (not $creates) (or (include "generatesCerts" .) (include "generatesPassword" .)) }}
 # The generated Secrets are left out, because Helm cannot see whether they exist. The pods wait for them.
 # For a new release, render this file once with helmTemplate.createSecrets=true, and pass it to "kubectl create".
 {{- end }}
@@ -41,7 +41,7 @@ metadata:
 data:
   ca.crt: {{ get $files "ca.crt" }}
 {{- end }}
-{{- if and $creates (.Values.password).generate }}
+{{- if and $creates (include "generatesPassword" .) }}
 {{- $source := (include "passwordSource" . | fromYaml).secretKeyRef }}
 {{- if not (include "existing" (list . "v1" "Secret" $source.name) | fromJson) }}
 ---

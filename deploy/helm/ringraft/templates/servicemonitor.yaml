@@ -5,6 +5,10 @@
 {{- $_ := set $endpoint "scheme" "https" }}
 {{- $_ := set $endpoint "tlsConfig" (dict "ca" $ca "serverName" (include "name" .)) }}
 {{- end }}
+{{- if include "generatesPassword" . }}
+{{- $source := (include "passwordSource" . | fromYaml).secretKeyRef }}
+{{- $_ := set $endpoint "basicAuth" (dict "username" (dict "name" $source.name "key" "username") "password" $source) }}
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:

@@ -19,6 +19,10 @@
 {{- if and $archive.restore (eq ($archive.location | default "none") "none") }}
 {{- fail "archive.restore needs archive.location" }}
 {{- end }}
+{{- $choosesMode := not (kindIs "invalid" .Values.protectedMode) }}
+{{- if not (or (include "namesLogin" .) (include "passwordSource" .) $choosesMode) }}
+{{- fail "the values name no password, and other machines need one: give it to the clients, and set password.generate=true or password.secret. Or set protectedMode=false to let everybody in, or protectedMode=true if the cluster gets its users in another way" }}
+{{- end }}
 {{- $identity := and $archive.restore $archive.identitySecret }}
 {{- $redisTLS := .Values.redisTLS | default dict }}
 {{- $plainRedis := eq (toString $redisTLS.enabled) "false" }}
@@ -184,6 +188,7 @@ spec:
             {{- if .Values.cache }}{{ $_ := set $env "RINGRAFT_CACHE" "true" }}{{ end }}
             {{- if .Values.compress }}{{ $_ := set $env "RINGRAFT_COMPRESS" "true" }}{{ end }}
             {{- with .Values.downAfter }}{{ $_ := set $env "RINGRAFT_DOWN_AFTER" . }}{{ end }}
+            {{- if $choosesMode }}{{ $_ := set $env "RINGRAFT_PROTECTED_MODE" (ternary "yes" "no" (eq (toString .Values.protectedMode) "true")) }}{{ end }}
             {{- with .Values.slots }}{{ $_ := set $env "RINGRAFT_SLOTS" . }}{{ end }}
             {{- if $archive.location }}
             {{- $_ := set $env "RINGRAFT_ARCHIVE" $archive.location }}
