@@ -41,8 +41,9 @@ func (n *Node) Start() {
 	if n.Program == "" {
 		n.Program = Program(n.T)
 	}
-	if slices.Contains(n.Args, "--init") && !slices.ContainsFunc(n.Args, choosesGroups) {
-		n.Args = append(n.Args, "--groups", "4") // so that requests cross groups
+	members := slices.Index(n.Args, "--init")
+	if members >= 0 && !slices.ContainsFunc(n.Args, choosesGroups) {
+		n.Args = slices.Insert(n.Args, members, "--groups", "4") // so that requests cross groups
 	}
 	n.must(n.Node.Start())
 }
