@@ -202,7 +202,7 @@ func (r *recordImport) replaceKeys(ctx context.Context, placed placement.Map, si
 	if err != nil {
 		return err
 	}
-	cluster, err := migrationCluster(ctx, r.cmd)
+	cluster, err := openRedisPort(ctx, r.cmd)
 	if err != nil {
 		return err
 	}

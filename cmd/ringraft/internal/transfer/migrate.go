@@ -391,6 +391,11 @@ func migrationCluster(ctx context.Context, cmd *console.Invocation) (*migrate.Cl
 	if err := cmd.Connect(); err != nil {
 		return nil, err
 	}
+	return openRedisPort(ctx, cmd)
+}
+
+// openRedisPort is migrationCluster for a command that has connected.
+func openRedisPort(ctx context.Context, cmd *console.Invocation) (*migrate.Cluster, error) {
 	login := migrate.Server{Address: cmd.CLI.String("resp"), User: cmd.CLI.String("user"), TLS: cmd.RedisTLS()}
 	if cmd.UsageErr != nil {
 		return nil, cmd.UsageErr
