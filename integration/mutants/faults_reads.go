@@ -42,7 +42,7 @@ var readFaults = []fault{
 	{
 		name: "tornbatch", what: "An MGET in a read batch shows its keys as of different times.",
 		edits: []edit{{`return s.First <= min(s.Last, index)`, `return true`}},
-		nets:  []net{{"TestEachCommandShowsAnInstantOfItsBatch"}, {"TestSimBatchedReadsKeepTheOrderOfWrites"}},
+		nets:  []net{{"TestCommandsShowInstantsOfTheirBatchInTheirOrder"}, {"TestSimBatchedReadsKeepTheOrderOfWrites"}},
 	},
 	{
 		name: "overtakenread", what: "A read of a batch is answered although an earlier read of its key must run again.",
