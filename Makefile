@@ -2,8 +2,8 @@
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
-BENCHSTAT = golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
-NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
+BENCHSTAT = golang.org/x/perf/cmd/benchstat@v0.0.0-20260929162123-406019bb8b68
+NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
 FUZZTIME ?= 30000x
 # The compiler optimizes for this CPU profile. It is not named default.pgo, since tests would then compile all packages twice.
 PGO ?= cmd/ringraft/cpu.pgo
@@ -134,10 +134,10 @@ siege: ## let hostile clients meet good ones
 	grep -v ' level=' soak-out/siege; exit $$status
 
 # demo-jobs has BullMQ and Asynq do JOBS jobs each on a cluster of three nodes, and kills one of them ten times meanwhile. In the end it
-# counts the jobs. It also needs Node.js 20 and npm.
+# counts the jobs. It also needs Node.js 26 and npm.
 JOBS ?= 100000
 demo-jobs: ## run job queues while nodes are killed
-	@command -v npm >/dev/null || { echo "npm is missing: install Node.js 20 or later"; exit 1; }
+	@command -v npm >/dev/null || { echo "npm is missing: install Node.js 26"; exit 1; }
 	@cd integration/redisclients && go test -count=1 -timeout 0 -run '^TestNoJobIsLost$$' -jobs $(JOBS) -kills 10 -wait
 
 # bench measures clusters of three nodes on this machine, and prints Markdown tables. bench/README.md explains the rows and options.

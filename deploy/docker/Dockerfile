@@ -2,7 +2,7 @@
 # With --target redis, the image has the default command and the user handling of Redis's.
 
 # make image replaces this stage with a directory. The other stages must have no RUN: they are built without an emulator.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 COPY deploy/docker/rootfs.sh /
 RUN /rootfs.sh "$(dpkg --print-architecture)" /rootfs
 WORKDIR /src

@@ -15,8 +15,8 @@
       <properties>
         <jedis.version>8.0.2</jedis.version>
         <lettuce.version>7.9.0.RELEASE</lettuce.version>
-        <redisson.version>4.8.0</redisson.version>
-        <boot.version>4.2.0</boot.version>
+        <redisson.version>4.9.0</redisson.version>
+        <boot.version>4.2.1</boot.version>
       </properties>
       <dependencies>
         <dependency>
