@@ -30,6 +30,7 @@ type flagCase struct {
 func flagCases(t *testing.T) []flagCase {
 	var keys, folders []string
 	for range 4 {
+		//lint:ignore SA1019 archive keygen makes such keys
 		identity, err := age.GenerateX25519Identity()
 		if err != nil {
 			t.Fatal(err)

@@ -356,8 +356,8 @@ func goRedisScan(t *testing.T, d *dev) {
 	for _, count := range []int64{0, 1, 100} {
 		seen := map[string]bool{}
 		keys := c.Scan(ctx, 0, "scan:*", count).Iterator()
-		for keys.Next(ctx) {
-			seen[keys.Val()] = true
+		for key := range keys.Vals(ctx) {
+			seen[key] = true
 		}
 		if err := keys.Err(); err != nil || len(seen) != n {
 			t.Errorf("COUNT %d: %d keys, %v; want %d", count, len(seen), err, n)

@@ -153,6 +153,7 @@ func TestSimAnUnsharedDirectoryShowsBeforeAFailover(t *testing.T) {
 }
 
 func newIdentity(t *testing.T) *age.X25519Identity {
+	//lint:ignore SA1019 archive keygen makes such keys
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

@@ -323,6 +323,7 @@ func TestPruningKeepsToASizeAndSparesTheNewestPoint(t *testing.T) {
 }
 
 func TestOnlyTheRightKeyReadsRecords(t *testing.T) {
+	//lint:ignore SA1019 archive keygen makes such keys
 	right, wrong := must(age.GenerateX25519Identity()), must(age.GenerateX25519Identity())
 	r := newRecorder(t, true, Keys{Recipients: []age.Recipient{right.Recipient()}})
 	r.count(1, 40)

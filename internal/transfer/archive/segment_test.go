@@ -29,6 +29,7 @@ func (s cutStore) Upload(_ context.Context, _ string, content io.Reader, _ int64
 
 // TestALongLastCommandIsStoredWithoutACopy, also by a writer whose uploads have broken off.
 func TestALongLastCommandIsStoredWithoutACopy(t *testing.T) {
+	//lint:ignore SA1019 archive keygen makes such keys
 	identity := must(age.GenerateX25519Identity())
 	long := make([]byte, 3<<20)
 	must(rand.NewChaCha8([32]byte{}).Read(long))

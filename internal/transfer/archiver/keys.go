@@ -25,6 +25,7 @@ func ParseRecipients(value string) (recipients []age.Recipient, _ error) {
 		return nil, nil
 	}
 	for i, text := range strings.Split(value, ",") {
+		//lint:ignore SA1019 stored settings have X25519 keys
 		parsed, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil {
 			return nil, fmt.Errorf("number %d is not a public key such as age1…; ringraft archive keygen makes one", i+1)

@@ -280,6 +280,7 @@ func awaitBases(ctx context.Context, c *client.Client, asked int64) (groups int,
 }
 
 func makeArchiveKey(_ context.Context, cmd *console.Invocation, args []string) error {
+	//lint:ignore SA1019 a post-quantum key could not be added to the keys that a cluster has
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return err
