@@ -76,12 +76,14 @@ func (u *User) SubscribesAll(prefix []byte) bool {
 	return slices.ContainsFunc(r.Channels, func(pattern string) bool { return coversPrefix(pattern, prefix) })
 }
 
-// SubscribesPattern reports whether the user may listen to a pattern. It must be one of the user's own, or lie under one of its prefixes.
-// See also [User.SkipsChannel].
+// SubscribesPattern reports whether the user may listen to a pattern. Under rules for channels, it must be one of those, as in Redis.
+// Otherwise it must lie under one of the user's prefixes. See also [User.SkipsChannel].
 func (u *User) SubscribesPattern(pattern []byte) bool {
 	r := u.current()
-	isOwn := slices.Contains(r.ChannelPatterns, string(pattern)) || slices.Contains(r.Channels, string(pattern))
-	return r.OwnChannels && isOwn || u.SubscribesAll(glob.LiteralPrefix(pattern))
+	if r.OwnChannels && !slices.Contains(r.Channels, "*") {
+		return slices.Contains(r.ChannelPatterns, string(pattern)) || slices.Contains(r.Channels, string(pattern))
+	}
+	return u.SubscribesAll(glob.LiteralPrefix(pattern))
 }
 
 func (u *User) hasChannel(name []byte, how use) bool {

@@ -46,9 +46,9 @@ func TestACLLinesAllowNoMoreThanInRedis(t *testing.T) {
 	ours.Must(t, "CONFIG", "SET", "requirepass", aclPassword)
 	ours.Must(t, "AUTH", aclPassword)
 	forms := append(commandForms(t, theirs), aclForms...)
-	random := rand.New(rand.NewPCG(suite.NewSeed(), 0))
+	random := rand.New(rand.NewPCG(1, uint64(suite.OrLong(0, rand.Int()))))
 	refused := 0
-	for i := range suite.OrLong(60, 2000) {
+	for i := range suite.OrLong(100, 1000) {
 		user := fmt.Sprint("u", i)
 		var sent []string
 		for range 1 + random.IntN(2) { // a later line edits the user

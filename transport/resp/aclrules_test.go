@@ -46,7 +46,7 @@ func TestRulesAreEnforced(t *testing.T) {
 		{"+config|get +client|list", "CONFIG GET timeout,CLIENT LIST", "CONFIG SET timeout 1,CLIENT KILL ID 1,GET k"},
 		{"~* +@hash -@write +hdel", "HGET h f,HDEL h f", "HSET h f v,HGETDEL h FIELDS 1 f,GET k"},
 		{"~a* &* +@all", "MSETEX 1 a k,PUBLISH news x", "GET k,GET ,MSETEX 2 a v k v,GEORADIUS ag 1 1 1 m STORE k,ACL SETUSER u ~*"},
-		{"~* &news &a:* +@all", "PUBLISH news x,PSUBSCRIBE a:b*", "PUBLISH news2 x,SUBSCRIBE k,PSUBSCRIBE news*," + script + "publish k x"},
+		{"~* &news &a:* +@all", "PUBLISH news x,PSUBSCRIBE a:*", "PUBLISH news2 x,PSUBSCRIBE a:b*,SUBSCRIBE k,PSUBSCRIBE news*," + script + "publish k x"},
 		{"~* resetchannels +@all", "GET k", "PUBLISH k x"},
 		{"%R~k* ~a*,+get,+set", "GET k,SET a v", "SET k v,DEL a"},
 		{"~k*,+@read", "GET k", "SET k v,PING"},

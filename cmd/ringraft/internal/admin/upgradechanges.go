@@ -66,7 +66,7 @@ func userChanges(users []access.Account) (changes []upgradeChange) {
 			Name: "join", Text: "a node without certificates needs the password of an administrator to join", Remedy: "give new nodes --requirepass-file",
 		})
 	}
-	var allKeys, allChannels []string
+	var allKeys, allChannels, someChannels []string
 	for _, u := range users {
 		isAdmin := u.May&access.Admin != 0
 		hasAllKeys := isAdmin || slices.ContainsFunc(u.Grants, func(g access.Grant) bool { return g.Prefix == "" })
@@ -76,6 +76,15 @@ func userChanges(users []access.Account) (changes []upgradeChange) {
 		if u.Name != "default" && (hasAllKeys && !u.OwnChannels || slices.Contains(u.Channels, "*")) {
 			allChannels = append(allChannels, u.Name)
 		}
+		if len(u.Channels) > 0 && !slices.Contains(u.Channels, "*") {
+			someChannels = append(someChannels, u.Name)
+		}
+	}
+	if len(someChannels) > 0 {
+		changes = append(changes, upgradeChange{
+			Name: "patterns", Text: "PSUBSCRIBE needs a rule with exactly its pattern, for these users: " + listNames(someChannels),
+			Remedy: "ACL SETUSER NAME &PATTERN, for each pattern that they subscribe to",
+		})
 	}
 	const remedy = "if that is more than their ACL lines meant, send those again to an updated node, as ACL SETUSER NAME reset RULES"
 	if len(allKeys) > 0 {
