@@ -52,7 +52,7 @@ func TestWhatIsWrongIsNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		``: "too early", `{`: "too early", `{}{}`: "follows", `{} x`: "follows", "{}\x00": "follows", "\"\xff\"": "UTF-8",
 		`{"text"}`: "byte 8", `{"text":}`: "byte 9", `{"text":"a",}`: "byte 13", `{,}`: "byte 2", `{"list":[{},]}`: "byte 13", `{"text":"a" "on":true}`: "byte 13",
-		`{"text":"\x"}`: "invalid character", `{"text":"\u12"}`: "invalid character", "{\"text\":\"a\nb\"}": "byte 11", `{"text":"`: "too early", `{"text":"\`: "too early",
+		`{"text":"\x"}`: "invalid escape", `{"text":"\u12"}`: "invalid escape", "{\"text\":\"a\nb\"}": "byte 11", `{"text":"`: "too early", `{"text":"\`: "too early",
 		`{"on":truth}`: "byte 7", `{"delta":01}`: "byte 10", `{"delta":-}`: "byte 10", `{"text":nul}`: "byte 9",
 	} {
 		err := strictjson.Decode([]byte(text), new(document))
