@@ -28,6 +28,7 @@ func TestOutboxesSurviveTheDivisionOfAGroup(t *testing.T) {
 		"consume": func(ctx context.Context, o Outbox) error { return o.Consume(ctx, "g", nil, UntilEmpty()) },
 		"take":    func(ctx context.Context, o Outbox) error { return errOf(o.Take(ctx, "g", 1, 0, time.Minute)) },
 		"status":  func(ctx context.Context, o Outbox) error { return errOf(o.Status(ctx)) },
+		"drop":    func(ctx context.Context, o Outbox) error { return errOf(o.Drop(ctx)) },
 		"events": func(ctx context.Context, o Outbox) (all error) {
 			for _, err := range o.Events(ctx) {
 				all = errors.Join(all, err)

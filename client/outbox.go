@@ -19,16 +19,17 @@ type Outbox struct {
 // OutboxAt returns the outbox with a name.
 func (c *Client) OutboxAt(name string) Outbox { return Outbox{c, name} }
 
-// DefaultKeep is how long events are kept, unless they are emitted with [WithTTL].
-const DefaultKeep = 7 * 24 * time.Hour
+// DefaultKeep is the age at which the cluster removes an event that all groups of consumers have handled.
+const DefaultKeep = op.DefaultKeep * time.Millisecond
 
 // EmitOp puts an event about key into an outbox. In a [Txn] with the change, both happen or none. The key need not
-// exist. With WithTTL, the event expires after that time, even if it is unread. The maximum is 30 days.
+// exist. The event stays until all groups of consumers have handled it. With WithTTL, it expires after that time
+// instead, even if it is unread. The maximum is 30 days.
 //
 // If key is also written in the transaction, or has the {tag} of a written key, the event needs no extra log entry.
 func EmitOp(outbox, key string, event []byte, opts ...WriteOption) Op {
 	o, err := newWriteOptions(withTTL, opts)
-	keep := cmp.Or(o.ttl, DefaultKeep.Milliseconds())
+	keep := cmp.Or(op.ExpireAfter(o.ttl), op.DefaultKeep)
 	return Op{op: op.Emit{Key: []byte(key), Outbox: []byte(outbox), Body: event, Keep: keep}, err: err}
 }
 

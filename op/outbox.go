@@ -14,17 +14,19 @@ import (
 //	EventKind   number outbox    an event: time, key, body
 //	ReaderKind  outbox 0 group   how far a group of consumers has come: see eventReader
 //
-// The events of a part have consecutive numbers, except across a restore or a recovery. They end by themselves, the oldest first, or are evicted
-// if the memory is full and the policy evicts. A group that has not read them is told how many it has missed. See docs/decisions/0069-queues.md.
+// The events of a part have consecutive numbers, except across a restore or a recovery. They go the oldest first: by
+// [TrimOutbox], at the time that their sender has chosen, or if the memory is full and the policy evicts. A group that has not read them is
+// told how many it has missed. See docs/decisions/0069-queues.md.
 
 const (
 	// MaxOutboxName is the length of the longest name of an outbox or a group of consumers, in bytes.
 	MaxOutboxName = 200
-	// MaxKeep is the longest time for which an event is kept, in ms.
+	// MaxKeep is the longest time after which an event can expire, in ms.
 	MaxKeep = 30 * day
-	day     = 24 * 3600 * 1000 // in ms
-	// What is known of a group ends later than all events that it has read, and what is known of a part later than that. So
-	// nothing has to be removed by hand.
+	// DefaultKeep is what clients send if the user has chosen no time. With the switch SafeDefaults, such an event does not expire.
+	DefaultKeep = 7 * day
+	day         = 24 * 3600 * 1000 // in ms
+	// Where events expire, what is known of a group ends later than all that it has read, and the part later than that.
 	readerTime = MaxKeep + day
 	partTime   = readerTime + 2*day
 )
@@ -55,7 +57,15 @@ type Emit struct {
 	Key    []byte
 	Outbox []byte
 	Body   []byte
-	Keep   int64 // ms; after that, the event ends, whoever has read it
+	Keep   int64 // [DefaultKeep], or the result of [ExpireAfter]
+}
+
+// ExpireAfter returns the Keep of an event that expires after some ms, whoever has read it.
+func ExpireAfter(ms int64) int64 {
+	if ms == DefaultKeep {
+		return ms + 1
+	}
+	return ms
 }
 
 // EventID returns the id of an event.
@@ -122,6 +132,17 @@ func (o Emit) cost(s State, part []byte, p *outboxPart) (size int, grow int64) {
 	return size, s.Cost(len(part)+8, size) + s.Cost(len(part), p.size())
 }
 
+// deadline returns when the next event of a part expires, or 0. It is never before the previous one.
+func (o Emit) deadline(s State, slot uint16, p outboxPart) int64 {
+	if !switchesOf(s).SafeDefaults {
+		return max(p.until, s.Now()+o.Keep)
+	}
+	if o.Keep == DefaultKeep || p.until == 0 && firstEvent(s, slot, o.Outbox, p, 0) < p.next {
+		return 0
+	}
+	return max(p.until, s.Now()+o.Keep)
+}
+
 func (o Emit) Apply(s State) Result {
 	slot := hashOf(s).SlotOf(o.Key)
 	part := outboxKey(slot, o.Outbox)
@@ -131,7 +152,8 @@ func (o Emit) Apply(s State) Result {
 		return Result{Err: r.reserve(grow)}
 	}
 	number := p.next
-	p.next, p.until = p.next+1, max(p.until, s.Now()+o.Keep)
+	p.until = o.deadline(s, slot, p)
+	p.next++
 	value := binary.BigEndian.AppendUint64(make([]byte, 0, size), uint64(s.Now()))
 	value = append(append(binary.AppendUvarint(value, uint64(len(o.Key))), o.Key...), o.Body...)
 	next := p.record()

@@ -9,11 +9,11 @@ import (
 type outboxPart struct {
 	first uint64 // the number of the first event that there ever was; 0: there is no part
 	next  uint64 // the number of the next event
-	until int64  // when the last event ends. None ends after a later one
+	until int64  // when the last event expires; 0: never. None expires after a later one
 	// gaps are the numbers that were skipped after a restore or a recovery, ascending. Each gap has two words: its first number, and the
 	// first one behind it.
 	gaps []byte
-	// groups are the names of the groups of consumers that have read it, each with its length. They are for people.
+	// groups are the names of the groups of consumers that have read it, each with its length.
 	groups []byte
 }
 
@@ -61,8 +61,15 @@ func (p outboxPart) record() Record {
 		binary.BigEndian.PutUint64(value, p.first|withGaps)
 		value = append(binary.BigEndian.AppendUint64(value, uint64(len(p.gaps))), p.gaps...)
 	}
-	return Record{Value: append(value, p.groups...), Deadline: (p.until + partTime) / day * day, Protected: true}
+	rec := Record{Value: append(value, p.groups...), Protected: true}
+	if !p.isLasting() {
+		rec.Deadline = (p.until + partTime) / day * day
+	}
+	return rec
 }
+
+// isLasting reports whether the part's events wait for all groups of consumers. Then neither the part nor what is known of a group expires.
+func (p outboxPart) isLasting() bool { return p.first != 0 && p.until == 0 }
 
 // skipTo gives the next event another number.
 func (p *outboxPart) skipTo(number uint64) {

@@ -7,28 +7,58 @@ import (
 	"slices"
 )
 
-// mostGroups is how many groups of consumers a part of an outbox lists.
+// mostGroups is how many groups of consumers a part with expiring events lists. A lasting part lists all, up to [MaxKeys].
 const mostGroups = 64
 
-// enlist adds the group to those that a part lists, without those of which nothing is known any more.
-func (o TakeEvents) enlist(s State, slot uint16) {
-	key, p := outboxKey(slot, o.Outbox), partOf(s, slot, o.Outbox)
-	if p.first == 0 || s.Locked(key) {
-		return // it is tried again the next time
+// enlist adds the group to those that a part lists, without those of which nothing is known any more. It returns false if a transaction
+// has locked a lasting part: the group must not begin without being listed.
+func (o TakeEvents) enlist(s State, slot uint16, p outboxPart) (mayBegin bool) {
+	key := outboxKey(slot, o.Outbox)
+	if p.first == 0 || p.lists(o.Group) {
+		return true
+	}
+	if s.Locked(key) {
+		return !p.isLasting() // it is tried again the next time
 	}
 	n, groups := 0, []byte(nil)
-	for group := range p.eachGroup() {
-		if bytes.Equal(group, o.Group) {
-			return
-		}
-		if _, found := s.Lookup(readerKey(slot, o.Outbox, group)); found {
-			groups = append(append(groups, byte(len(group))), group...)
-			n++
-		}
+	for group := range p.knownGroups(s, slot, o.Outbox) {
+		groups = append(append(groups, byte(len(group))), group...)
+		n++
 	}
-	if n < mostGroups {
+	if n < mostGroups || p.isLasting() {
 		p.groups = append(append(groups, byte(len(o.Group))), o.Group...)
 		_, _, _ = s.Store(key, p.record())
+	}
+	return true
+}
+
+// checkGroups refuses a new group of a lasting part that can list no more.
+func (o TakeEvents) checkGroups(v View, slot uint16) *Error {
+	p := partOf(v, slot, o.Outbox)
+	if !p.isLasting() || p.lists(o.Group) || len(slices.Collect(p.knownGroups(v, slot, o.Outbox))) < MaxKeys {
+		return nil
+	}
+	return Invalid("group", "is new, and the outbox has %d, the limit: remove one with ringraft outbox forget", MaxKeys)
+}
+
+func (p outboxPart) lists(group []byte) bool {
+	for listed := range p.eachGroup() {
+		if bytes.Equal(listed, group) {
+			return true
+		}
+	}
+	return false
+}
+
+// knownGroups returns the listed groups that have neither expired nor been dropped.
+func (p outboxPart) knownGroups(v View, slot uint16, outbox []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for group := range p.eachGroup() {
+			_, known := v.Lookup(readerKey(slot, outbox, group))
+			if known && !yield(group) {
+				return
+			}
+		}
 	}
 }
 
@@ -89,7 +119,7 @@ func (o ShowOutbox) Read(v View) (res Result) {
 		parts = append(parts, found{slot, first, p})
 		res.Number += int64(p.count(first))
 		res.TTL = max(res.TTL, ageOf(v, slot, o.Outbox, first))
-		for group := range p.eachGroup() {
+		for group := range p.knownGroups(v, slot, o.Outbox) {
 			names[string(group)] = true
 		}
 	}

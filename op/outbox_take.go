@@ -83,9 +83,13 @@ func (o TakeEvents) Apply(s State) Result {
 	res, grow := Result{Items: make([]Item, len(o.Parts))}, int64(0)
 	for i := range o.Parts {
 		key := readerKey(o.Parts[i].OnSlot, o.Outbox, o.Group)
-		if _, found := s.Lookup(key); !found {
-			grow += s.Cost(len(key), readerSize)
+		if _, found := s.Lookup(key); found {
+			continue
 		}
+		if err := o.checkGroups(s, o.Parts[i].OnSlot); err != nil {
+			return Fail(err)
+		}
+		grow += s.Cost(len(key), readerSize)
 	}
 	if state, overdraws := s.(ability.Overdrafts[Overdraft]); overdraws && switchesOf(s).SafeDefaults { // events that fill the group must not stop their consumers
 		outer := state.SetOverdraft(SmallOverdraft)
@@ -106,18 +110,25 @@ func (o TakeEvents) Apply(s State) Result {
 func (o TakeEvents) take(s State, p EventReader) (token uint64, has bool) {
 	now := readerOf(s, p.OnSlot, o.Outbox, o.Group)
 	next := eventReader{next: max(p.Next, now.next), token: p.Token, failures: p.Failures}
+	part := partOf(s, p.OnSlot, o.Outbox)
 	switch {
 	case p.Token != 0 && p.Token != now.token, p.Token == 0 && (now.lease > s.Now() || p.Next != now.next):
 		return 0, false
 	case p.Token == 0:
-		o.enlist(s, p.OnSlot)
+		mayBegin := o.enlist(s, p.OnSlot, part)
+		if !mayBegin {
+			return 0, false
+		}
 		next.token = s.LastVersion(p.OnSlot) + 1 // that of this change
 	}
-	if has = p.Lease > 0 && !(p.Done && next.next >= partOf(s, p.OnSlot, o.Outbox).next); has {
+	has = p.Lease > 0 && !(p.Done && next.next >= part.next)
+	if has {
 		next.lease = s.Now() + p.Lease
 	}
-	_, _, _ = s.Store(readerKey(p.OnSlot, o.Outbox, o.Group), Record{
-		Value: words(next.next, next.token, uint64(next.lease), next.failures), Deadline: s.Now() + max(readerTime, p.Lease), Protected: true,
-	})
+	rec := Record{Value: words(next.next, next.token, uint64(next.lease), next.failures), Protected: true}
+	if !part.isLasting() {
+		rec.Deadline = s.Now() + max(readerTime, p.Lease)
+	}
+	_, _, _ = s.Store(readerKey(p.OnSlot, o.Outbox, o.Group), rec)
 	return next.token, has
 }

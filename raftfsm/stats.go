@@ -167,6 +167,7 @@ func (f *FSM) Use() sizing.GroupUse {
 	defer f.mu.RUnlock()
 	ev := &f.state.evictor
 	use := sizing.GroupUse{Limit: f.state.settings.MaxBytes, Committed: ev.committedBytes(), Pending: ev.usage().Total() - ev.committedBytes()}
+	use.Events = f.state.records.cache.EventBytes()
 	use.Feed = int64(f.state.records.feed.HeldBytes())
 	if !f.state.records.follows() {
 		use.Evictable = ev.records.partitions.Evictable()

@@ -21,6 +21,7 @@ var outboxWorkflow = workflow{name: "outbox", isEvictable: true, steps: []step{
 	{name: "read", viaGo: goReadEvents},
 	{name: "consume", covers: "read-events take-events http:takeEvents http:settleEvents", viaGo: goConsume, viaHTTP: httpConsume},
 	{name: "show", covers: "show-outbox scan-outboxes http:showOutbox http:listOutboxes", viaGo: goShowOutbox, viaHTTP: httpShowOutbox},
+	{name: "drop", covers: "trim-outbox drop-outbox http:dropOutbox", viaGo: goDropOutbox, viaHTTP: httpDropOutbox},
 }}
 
 func (b *batch) outbox() client.Outbox { return b.client.OutboxAt(b.prefix) }
@@ -89,6 +90,14 @@ func httpShowOutbox(b *batch) error {
 	err := b.callInto(&status, http.MethodGet, "/-/outboxes/"+b.prefix, nil)
 	return errors.Join(want(len(list.Outboxes), 1, listed), want(status.Events, b.shape.keys, err))
 }
+
+func goDropOutbox(b *batch) error {
+	removed, trimmed := b.outbox().Trim(b.ctx, client.TrimOptions{})
+	existed, dropped := b.outbox().Drop(b.ctx)
+	return errors.Join(want(int(removed), b.shape.keys, trimmed), want(existed, true, dropped))
+}
+
+func httpDropOutbox(b *batch) error { return b.send(http.MethodDelete, "/-/outboxes/"+b.prefix, nil) }
 
 // watchWorkflow has a key for each item. The watches begin after the writes, so there are only as many as the smallest node keeps.
 var watchWorkflow = workflow{name: "watch", limits: shape{keys: 2000}, steps: []step{

@@ -1,5 +1,5 @@
-// Package backlog measures the queues, outboxes and sagas in the groups that a node leads, for its metrics. It reads only the node's memory.
-// See docs/decisions/0026-one-diagnosis.md.
+// Package backlog measures the queues, outboxes and sagas in the groups that a node leads, for metrics and retention. It reads only the
+// node's memory. See docs/decisions/0026-one-diagnosis.md.
 package backlog
 
 import (

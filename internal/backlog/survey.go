@@ -45,6 +45,27 @@ func surveyGroup(ctx context.Context, cfg Config, group uint64) (r Report, ok bo
 	return r, !s.failed
 }
 
+// OldestEvents returns the age of the oldest event of each outbox in some groups. It leaves out what it cannot read.
+func OldestEvents(ctx context.Context, cfg Config, groups []uint64) map[string]time.Duration {
+	ages := map[string]time.Duration{}
+	placed := cfg.Map()
+	for _, group := range groups {
+		s := survey{Config: cfg, group: group}
+		for slot := range uint16(op.Slots) {
+			if placed.GroupOf(slot) != group {
+				continue
+			}
+			s.each(ctx, slot, op.OutboxKind, func(v op.View, k op.Keyed) {
+				name, whole, _ := op.OutboxBacklog(v, k)
+				if whole.Events > 0 {
+					ages[name] = max(ages[name], countsOf(whole).Oldest)
+				}
+			})
+		}
+	}
+	return ages
+}
+
 // step reads a slot. It names a key that does not exist, so that no transaction delays it.
 func (s *survey) step(ctx context.Context, slot uint16, read func(op.View)) (ok bool) {
 	s.failed = s.failed || ctx.Err() != nil || !s.Replicas.View(ctx, s.group, op.AttachedKey(slot, op.QueueKind, nil), 0, s.Clock(), read)

@@ -87,6 +87,7 @@ type Facts struct {
 	LeanParts         bool `since:"61"` // a prepared part has no copy of a value whose deadline alone changes
 	Heads             bool `since:"61"` // the operation InspectHead, and ReadEvents with a limit of 0
 	SafeDefaults      bool `since:"61"` // the switch SafeDefaults, noeviction in a new cluster, and the rule option redelivery
+	LastingEvents     bool `since:"61"` // the operations TrimOutbox and DropOutbox
 	LoansByUse        bool `since:"61"` // leaders report when their records were used, and the groups with the oldest ones give way
 }
 

@@ -239,17 +239,16 @@ func (d Add) Op(key []byte) (o op.Add, err *op.Error) {
 	return o, err
 }
 
-// DefaultKeep is how long events are kept, in ms.
-const DefaultKeep = 7 * 24 * 3600 * 1000
-
 func (d NamedEvent) op(key []byte) (o op.Emit, err *op.Error) {
-	o = op.Emit{Key: key, Outbox: []byte(d.Outbox), Keep: DefaultKeep}
+	o = op.Emit{Key: key, Outbox: []byte(d.Outbox), Keep: op.DefaultKeep}
 	if o.Body, err = d.ValueBytes(); err != nil || d.Keep == nil {
 		return o, err
 	}
-	if o.Keep, err = TTL(d.Keep); err != nil {
+	keep, err := TTL(d.Keep)
+	if err != nil {
 		err.Field = "keep"
 	}
+	o.Keep = op.ExpireAfter(keep)
 	return o, err
 }
 

@@ -58,9 +58,9 @@ func (a Aside) store(ctx context.Context, e client.OutboxEvent, why error) error
 	if err != nil {
 		return err
 	}
-	keep := client.WithTTL(op.MaxKeep * time.Millisecond)
+	keep := client.WithTTL(op.MaxKeep * time.Millisecond) // no group consumes the reasons
 	if _, err = a.Client.OutboxAt(a.Outbox+ReasonsSuffix).Emit(ctx, e.Key, reason, keep); err == nil {
-		_, err = a.Client.OutboxAt(a.Outbox).Emit(ctx, e.Key, e.Body, keep)
+		_, err = a.Client.OutboxAt(a.Outbox).Emit(ctx, e.Key, e.Body)
 	}
 	return err
 }

@@ -6,6 +6,7 @@ type GroupUse struct {
 	Limit     int64 // with its loan
 	Committed int64
 	Evictable int64   // the part of Committed that the policy lets go
+	Events    int64   // the part of Committed in outboxes
 	Pending   int64   // of unfinished writes, which evict nothing by themselves
 	Feed      int64   // the part of RecordUse.Held for its last events, as allocated
 	Own       RuleUse // of the rule that was asked for

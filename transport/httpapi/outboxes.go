@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"time"
 
@@ -115,4 +116,17 @@ func (c *call) showOutbox() (answer, *problem) {
 		doc.Groups = append(doc.Groups, lagDocument{g.Group, g.Events, g.Oldest.Milliseconds()})
 	}
 	return c.readAnswer(doc)
+}
+
+func (c *call) dropOutbox() (answer, *problem) {
+	outbox := c.cluster().OutboxAt(string(c.key))
+	drop := outbox.Drop
+	if c.query.Has("group") {
+		drop = func(ctx context.Context) (bool, error) { return outbox.Forget(ctx, c.query.Get("group")) }
+	}
+	existed, err := drop(c.ctx)
+	if err == nil && !existed {
+		return answer{}, notFound(string(c.key))
+	}
+	return noContent(err)
 }

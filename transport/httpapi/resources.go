@@ -174,6 +174,7 @@ func coordination() []resource {
 			{method: http.MethodPost, id: "takeEvents", summary: "Take events of an outbox for a consumer group, and wait for them if asked.", takes: "EventsAsk", gives: "EventsTaken", waits: true, statuses: []int{200, 409, 413, 414, 415, 422, 500, 503, 507}, serve: withDocument((*call).takeEvents)},
 			{method: http.MethodPut, id: "settleEvents", summary: "Acknowledge events.", takes: "EventsSettled", statuses: writeStatuses(204, 414), serve: withDocument((*call).settleEvents)},
 			{method: http.MethodGet, id: "showOutbox", summary: "The number of events, and each consumer group's backlog.", gives: "Outbox", statuses: []int{200, 414, 500, 503}, serve: (*call).showOutbox},
+			{method: http.MethodDelete, id: "dropOutbox", summary: "Remove an outbox with all its events, or forget one consumer group.", query: []parameter{{"group", "to forget; the events stay"}}, statuses: []int{204, 404, 414, 500, 503, 504}, serve: (*call).dropOutbox},
 		}},
 		{path: "/-/limits/{key}", actions: []action{
 			{method: http.MethodPost, id: "take", summary: "Take units from a rate limit.", headers: fenceParameter(), takes: "Take", gives: "Taken", statuses: coordinationStatuses(), serve: withDocument((*call).take)},

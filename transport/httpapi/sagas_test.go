@@ -68,7 +68,7 @@ func TestSagas(t *testing.T) {
 	c.send("POST", "/-/sagas/order%2Feu", `{"id":"17","correction":"undo","why":"too late"}`).wantProblem(t, 409, "conflict")
 }
 
-func TestOutboxesAreListed(t *testing.T) {
+func TestOutboxesAreListedAndDropped(t *testing.T) {
 	t.Parallel()
 	f := startFront(t, Config{})
 	c := f.dial()
@@ -77,6 +77,15 @@ func TestOutboxesAreListed(t *testing.T) {
 		f.send("POST", "/-/transactions", `{"then":[{"emit":{"outbox":"`+outbox+`","key":"k","value":"v"}}]}`)
 	}
 	c.send("GET", "/-/outboxes?prefix=or", "").want(t, 200, `{"outboxes":[{"key":"orders"}]}`)
+	f.send("POST", "/-/outboxes/orders", `{"group":"mail"}`)
+	for _, path := range []string{"/-/outboxes/orders?group=mail", "/-/outboxes/orders"} {
+		for _, status := range []int{204, 404} {
+			if got := c.send("DELETE", path, ""); got.status != status {
+				t.Errorf("DELETE %s: %+v; want %d", path, got, status)
+			}
+		}
+	}
+	c.send("GET", "/-/outboxes", "").want(t, 200, `{"outboxes":[{"key":"mails"}]}`)
 }
 
 func TestCorrectionNamesTheUserWhoMadeIt(t *testing.T) {

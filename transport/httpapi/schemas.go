@@ -23,7 +23,7 @@ func schemas() object {
 			"set": fields(keyFields(), valueFields(), lifeFields()), "add": fields(keyFields(), additionFields()),
 			"expire": fields(keyFields(), object{"ttl": text("a time, or never")}),
 			"delete": fields(keyFields()), "get": fields(keyFields()), "command": fields(keyFields(), commandFields()),
-			"emit": fields(keyFields(), valueFields(), object{"outbox": text(""), "keep": text("how long the event is kept, as 24h; default: 7 days")}),
+			"emit": fields(keyFields(), valueFields(), object{"outbox": text(""), "keep": text("the time after which the event expires, read or not, as 24h; by default it waits for all consumer groups")}),
 		}),
 		"Command":  fields(commandFields(), object{"ttl": text("of the whole collection, as 30s; default: unchanged")}),
 		"Answer":   fields(valueFields(), listFields(), object{"found": flag(), "version": number(), "number": number()}),

@@ -97,6 +97,8 @@ func Operations() []op.Op {
 		op.Emit{Key: []byte("order:1"), Outbox: key, Body: value, Keep: 60_000},
 		op.ReadEvents{Outbox: []byte("orders"), Group: []byte("mail"), First: 7, Last: 4095, From: 9, Limit: 10, Wait: 100},
 		op.ShowOutbox{Outbox: []byte("orders"), First: 7, Last: 4095},
+		op.TrimOutbox{OutboxParts: op.OutboxParts{Outbox: []byte("orders"), First: 7, Last: 9}, Groups: [][]byte{[]byte("mail")}, Age: 1000, SpareExpiring: true},
+		op.DropOutbox{OutboxParts: op.OutboxParts{Outbox: []byte("orders"), First: 7, Last: 9}, Group: []byte("mail")},
 		op.TakeEvents{Outbox: []byte("orders"), Group: key, Parts: []op.EventReader{{OnSlot: 7, Token: 9, Next: 1 << 40, Lease: 30_000, Failures: 2, Done: true}}},
 		op.SetRule{Rule: rule.Rule{Prefix: "codes:", NoRedelivery: true}},
 		op.SetRule{Rule: rule.Rule{Prefix: "pages:", Compress: true}},

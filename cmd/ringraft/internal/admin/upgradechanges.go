@@ -44,15 +44,24 @@ func upgradeChanges(ctx context.Context, c *client.Client, m placement.Map) (cha
 		changes = append(changes, userChanges(users)...)
 	}
 	changes = append(changes, ruleChanges(m.Rules)...)
-	if m.Settings.Policy() == rule.NoEviction {
-		changes = append(changes, upgradeChange{
-			Name: "outboxes", Text: "a full group refuses events, and no longer drops the oldest ones", Remedy: "ringraft outbox status NAME shows the backlog; give the cluster room for it",
-		})
-	}
+	changes = append(changes, outboxChanges(ctx, c)...)
 	return append(changes, upgradeChange{
 		Name: "pops", Text: "a pop that does not block is final, even if its reply is lost",
 		Remedy: "if workers poll with RPOP or LPOP: ringraft rule set PREFIX --redelivery, after cluster upgrade",
 	})
+}
+
+func outboxChanges(ctx context.Context, c *client.Client) []upgradeChange {
+	for _, err := range c.Outboxes(ctx, "") {
+		if err != nil {
+			return []upgradeChange{{Name: "outboxes", Text: fmt.Sprintf("the outboxes are not checked: %v", err), Remedy: "repeat this as an administrator"}}
+		}
+		return []upgradeChange{{
+			Name: "outboxes", Text: "events wait for all consumer groups, and under noeviction a full group refuses new ones",
+			Remedy: "ringraft outbox status NAME lists the groups; remove unused ones with ringraft outbox forget, after cluster upgrade",
+		}}
+	}
+	return nil
 }
 
 func userChanges(users []access.Account) (changes []upgradeChange) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"os/exec"
+	"strconv"
 	"strings"
 	"time"
 
@@ -38,7 +39,7 @@ JSON: {"id"}
 
 Examples:
   ringraft outbox emit orders order:7 '{"paid":true}' --keep 24h`,
-				Flags:  console.WithClientFlags(&cli.DurationFlag{Name: "keep", Usage: "`TIME` after which the event expires, even if it is unread", Value: client.DefaultKeep}),
+				Flags:  console.WithClientFlags(&cli.DurationFlag{Name: "keep", Usage: "`TIME` after which the event expires, even if it is unread", DefaultText: "it waits for all consumer groups"}),
 				Action: con.Action(3, 3, emitEvent),
 			},
 			{
@@ -59,6 +60,34 @@ Examples:
 				Flags: console.ClientFlags(), Action: con.ConnectedAction(1, 1, showOutbox),
 			},
 			relayCommand(con),
+			{
+				Name: "trim", Usage: "remove the events that all consumer groups have handled", ArgsUsage: "OUTBOX",
+				Description: `The cluster does so by itself after 7 days, and earlier if it needs the memory. Prints the number of
+removed events.
+JSON: {"removed"}
+
+Examples:
+  ringraft outbox trim orders --older-than 1h`,
+				Flags:  console.WithClientFlags(&cli.DurationFlag{Name: "older-than", Usage: "keep the events of the last `TIME`"}),
+				Action: con.Action(1, 1, trimOutbox),
+			},
+			{
+				Name: "forget", Usage: "stop keeping events for a consumer group", ArgsUsage: "OUTBOX GROUP",
+				Description: `Stop its consumers first: if one comes back, it begins again with the oldest event.
+Exit code 3: there is no such group.
+
+Examples:
+  ringraft outbox forget orders mail`,
+				Flags: console.ClientFlags(), Action: con.ConnectedAction(2, 2, forgetGroup),
+			},
+			{
+				Name: "drop", Usage: "remove an outbox with all its events and consumer groups", ArgsUsage: "OUTBOX",
+				Description: `Exit code 3: there is no such outbox.
+
+Examples:
+  ringraft outbox drop orders`,
+				Flags: console.ClientFlags(), Action: con.ConnectedAction(1, 1, dropOutbox),
+			},
 		},
 	}
 }
@@ -110,11 +139,14 @@ Examples:
 }
 
 func emitEvent(ctx context.Context, cmd *console.Invocation, args []string) error {
-	keep := cmd.Duration("keep", time.Millisecond, op.MaxKeep*time.Millisecond)
+	var opts []client.WriteOption
+	if cmd.CLI.IsSet("keep") {
+		opts = append(opts, client.WithTTL(cmd.Duration("keep", time.Millisecond, op.MaxKeep*time.Millisecond)))
+	}
 	if err := cmd.Connect(); err != nil {
 		return err
 	}
-	id, err := cmd.Client.OutboxAt(args[0]).Emit(ctx, args[1], []byte(args[2]), client.WithTTL(keep))
+	id, err := cmd.Client.OutboxAt(args[0]).Emit(ctx, args[1], []byte(args[2]), opts...)
 	if err != nil {
 		return fmt.Errorf("emitting an event about %s: %w", console.Quoted(args[1]), err)
 	}
@@ -136,6 +168,28 @@ func readOutbox(ctx context.Context, cmd *console.Invocation, args []string) err
 		}
 	}
 	return nil
+}
+
+func trimOutbox(ctx context.Context, cmd *console.Invocation, args []string) error {
+	age := cmd.Duration("older-than", 0, math.MaxInt64)
+	if err := cmd.Connect(); err != nil {
+		return err
+	}
+	removed, err := cmd.Client.OutboxAt(args[0]).Trim(ctx, client.TrimOptions{OlderThan: age})
+	if err != nil {
+		return fmt.Errorf("trimming the outbox %s: %w", console.Quoted(args[0]), err)
+	}
+	return cmd.Show(map[string]int64{"removed": removed}, strconv.FormatInt(removed, 10))
+}
+
+func forgetGroup(ctx context.Context, cmd *console.Invocation, args []string) error {
+	existed, err := cmd.Client.OutboxAt(args[0]).Forget(ctx, args[1])
+	return wasThere(existed, err, "forgetting the group "+console.Quoted(args[1]))
+}
+
+func dropOutbox(ctx context.Context, cmd *console.Invocation, args []string) error {
+	existed, err := cmd.Client.OutboxAt(args[0]).Drop(ctx)
+	return wasThere(existed, err, "dropping the outbox "+console.Quoted(args[0]))
 }
 
 type outboxDocument struct {

@@ -44,6 +44,12 @@ func TestOutbox(t *testing.T) {
 	if o := s.Run(t, "outbox", "status", "orders", "-o", "json"); !strings.Contains(o.Out, `"groups":[{"group":"mail","events":0,"oldest_ms":0},{"group":"relay","events":0,"oldest_ms":0}]`) {
 		t.Errorf("the status is %s", o.Out)
 	}
+	s.Run(t, "outbox", "trim", "orders", "--older-than", "24h").Check(t, console.ExitDone, "0\n", "")
+	s.Run(t, "outbox", "trim", "orders", "-o", "json").Check(t, console.ExitDone, `{"removed":2}`+"\n", "")
+	for _, args := range [][]string{{"outbox", "forget", "orders", "mail"}, {"outbox", "drop", "orders"}} {
+		s.Run(t, args...).Check(t, console.ExitDone, "", "")
+		s.Run(t, args...).Check(t, console.ExitNotFound, "", "not found")
+	}
 	for want, args := range map[string][]string{
 		"exactly one target":     {"relay", "orders"},
 		"no URL of a webhook":    {"relay", "orders", "--to", "here"},

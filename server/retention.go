@@ -1,0 +1,20 @@
+package server
+
+import (
+	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/backlog"
+	"github.com/ringraft/ringraft/internal/retention"
+	"github.com/ringraft/ringraft/transport/caller"
+)
+
+func (n *Node) backlogConfig() backlog.Config {
+	return backlog.Config{Replicas: n.shard.Replicas(), Map: n.shard.Map, Clock: n.wallMillis}
+}
+
+func (n *Node) trimOutboxes() {
+	retention.Trimmer{
+		Node: n.backlogConfig(), Client: client.Within(n.caller, new(caller.Seen), access.System), Use: n.shard.RecordUse, Log: n.log,
+		Led: func() []uint64 { return ledGroups(n.shard.Status()) },
+	}.Run(n.ctx)
+}
