@@ -198,7 +198,7 @@ func (r *run[T]) back() {
 
 // settle keeps the new state, in one step with the effects.
 func (r *run[T]) settle(ctx context.Context, a *queue.Attempt) error {
-	data, err := json.Marshal(r.call.Data)
+	data, err := encodeData(r.state.Data, r.call.Data)
 	if err != nil {
 		return fmt.Errorf("the data of the saga must be JSON: %w", err)
 	}
