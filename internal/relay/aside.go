@@ -34,6 +34,9 @@ const maxReason = 300
 // Handler returns a handler that sends events to a target, or sets them aside.
 func (a Aside) Handler(t Target) func(context.Context, client.OutboxEvent) error {
 	return func(ctx context.Context, e client.OutboxEvent) error {
+		if e.Missed > 0 && e.Failures == 0 {
+			a.Report(fmt.Errorf("%d events before event %s were gone when this group came to them", e.Missed, e.ID))
+		}
 		why := t.Send(ctx, e)
 		if why == nil || ctx.Err() != nil || !a.givesUp(e, why) {
 			return why

@@ -39,6 +39,10 @@ type kafka struct {
 // largestBatch has room for any event with its key and header.
 const largestBatch = op.MaxValueLimit + 64<<10
 
+// lateEvent is the age from which a record gets the time of its delivery. A topic's retention counts from the timestamp, so it could delete
+// a late event before anybody has read it.
+const lateEvent = time.Hour
+
 var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 // NewKafka returns the target kafka://HOST:PORT,HOST:PORT/TOPIC. It connects when there is an event.
@@ -115,9 +119,16 @@ func (k *kafka) produce(ctx context.Context, p *producer, e client.OutboxEvent) 
 	if e.Body == nil {
 		e.Body = []byte{} // null would delete the key from a compacted topic
 	}
+	timestamp := e.Time
+	if time.Since(timestamp) > lateEvent {
+		timestamp = time.Now()
+	}
 	return p.produce(ctx, &kgo.Record{
-		Topic: k.topic, Key: []byte(e.Key), Value: e.Body, Timestamp: e.Time.Truncate(time.Millisecond),
-		Headers: []kgo.RecordHeader{{Key: "ringraft-id", Value: []byte(e.ID)}},
+		Topic: k.topic, Key: []byte(e.Key), Value: e.Body, Timestamp: timestamp.Truncate(time.Millisecond),
+		Headers: []kgo.RecordHeader{
+			{Key: "ringraft-id", Value: []byte(e.ID)},
+			{Key: "ringraft-time", Value: e.Time.UTC().AppendFormat(nil, time.RFC3339Nano)},
+		},
 	})
 }
 

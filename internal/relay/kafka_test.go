@@ -171,3 +171,35 @@ func TestKafkaSaysWhyItIsNotReached(t *testing.T) {
 		})
 	}
 }
+
+func TestKafkaGetsALateEventWithThePresentTime(t *testing.T) {
+	t.Parallel()
+	broker, url := startKafka(t)
+	target, err := NewKafka(Remote{URL: url})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer target.Close()
+	begun := time.Now().Truncate(time.Millisecond)
+	recent, late := begun.Add(-time.Minute), begun.Add(-8*24*time.Hour)
+	for _, emitted := range []time.Time{recent, late} {
+		if err := target.Send(t.Context(), client.OutboxEvent{ID: "1-1", Key: "k", Time: emitted}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	reader, err := kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...), kgo.ConsumeTopics("orders"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	var records []*kgo.Record
+	for len(records) < 2 {
+		records = append(records, reader.PollFetches(t.Context()).Records()...)
+	}
+	if !records[0].Timestamp.Equal(recent) || records[1].Timestamp.Before(begun) {
+		t.Errorf("the timestamps are %v and %v; want %v, and the present", records[0].Timestamp, records[1].Timestamp, recent)
+	}
+	if got, want := string(records[1].Headers[1].Value), late.UTC().Format(time.RFC3339Nano); got != want {
+		t.Errorf("the header has %s; want %s", got, want)
+	}
+}

@@ -7,6 +7,7 @@
 //	nats.go     a subject of NATS
 //	kafka.go    a topic of Kafka
 //	aside.go    what becomes of an event that a target will never take
+//	claim.go    keeps relays with different targets from sharing a group by accident
 package relay
 
 import (

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// longestPause bounds Retry-After, so that one wrong answer does not stop a relay until its events expire.
+	// longestPause bounds Retry-After, so that one wrong answer does not stop a relay for days.
 	longestPause = time.Hour
 	// idleConnections is as many as a relay can have workers.
 	idleConnections = 1000

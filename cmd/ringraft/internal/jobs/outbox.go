@@ -95,8 +95,9 @@ Examples:
 func relayCommand(con *console.Console) *cli.Command {
 	return &cli.Command{
 		Name: "relay", Usage: "relay events to another system", ArgsUsage: "OUTBOX [-- COMMAND…]",
-		Description: `Runs until it is interrupted. Any number of relays of one group share the work. A rejected
-event is retried, with a backoff of up to a minute. Its id stays the same.
+		Description: `Runs until it is interrupted. Any number of relays of one group share the work, so each target
+needs its own --group. A rejected event is retried, with a backoff of up to a minute.
+Its id stays the same.
 An event that the target can never accept, for example because it is too large, is copied to the
 outbox of --aside. Its id and the reason go to the outbox with that name plus ".reasons".
 
@@ -116,7 +117,7 @@ the password of --to-user into RINGRAFT_TO_PASSWORD.
 Examples:
   ringraft outbox relay orders --to https://example.com/hooks
   ringraft outbox relay orders --group mail -- ./send-mail.sh
-  ringraft outbox relay orders --to kafka://broker:9093/orders --to-tls`,
+  ringraft outbox relay orders --group audit --to kafka://broker:9093/orders --to-tls`,
 		Flags: console.WithClientFlags(
 			&cli.StringFlag{Name: "to", Usage: "`URL` of a webhook, a NATS subject, or a Kafka topic [$RINGRAFT_TO]"},
 			&cli.DurationFlag{Name: "to-timeout", Usage: "`TIME` limit for delivering an event", DefaultText: "15s, but none for a COMMAND"},
@@ -244,6 +245,13 @@ func relayOutbox(ctx context.Context, cmd *console.Invocation, args []string) er
 	if err := cmd.Connect(); err != nil {
 		return errors.Join(err, target.Close())
 	}
+	if !cmd.CLI.IsSet("group") {
+		release, err := claimDefaultGroup(ctx, cmd, outbox, run)
+		if err != nil {
+			return errors.Join(err, target.Close())
+		}
+		defer release()
+	}
 	aside.Client = cmd.Client
 	err = cmd.Client.OutboxAt(outbox).Consume(ctx, group, aside.Handler(target), opts...)
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
@@ -268,10 +276,7 @@ func aside(cmd *console.Invocation, outbox, group string) relay.Aside {
 
 // target returns what the command line says is to get the events.
 func target(cmd *console.Invocation, outbox string, run []string) (relay.Target, error) {
-	to, timeout := cmd.CLI.String("to"), cmd.Duration("to-timeout", 0, 24*time.Hour)
-	if to == "" && len(run) == 0 {
-		to, _ = cmd.LookupEnv("RINGRAFT_TO")
-	}
+	to, timeout := targetURL(cmd, run), cmd.Duration("to-timeout", 0, 24*time.Hour)
 	switch {
 	case (to == "") == (len(run) == 0):
 		return nil, console.Usagef("give exactly one target: --to URL, or -- COMMAND")
@@ -285,6 +290,32 @@ func target(cmd *console.Invocation, outbox string, run []string) (relay.Target,
 		return nil, console.Usagef("--to: %w", err)
 	}
 	return target, nil
+}
+
+func targetURL(cmd *console.Invocation, run []string) string {
+	to := cmd.CLI.String("to")
+	if to == "" && len(run) == 0 {
+		to, _ = cmd.LookupEnv("RINGRAFT_TO")
+	}
+	return to
+}
+
+// claimDefaultGroup refuses to share the default group with a relay of another target. Other errors must not stop the delivery.
+func claimDefaultGroup(ctx context.Context, cmd *console.Invocation, outbox string, run []string) (release func(), err error) {
+	lease := cmd.CLI.Duration("lease")
+	lock, err := relay.ClaimTarget(ctx, cmd.Client, outbox, targetURL(cmd, run), run, lease)
+	if errors.Is(err, relay.ErrOtherTarget) {
+		return nil, console.Usagef("%w: give this one its own --group, or --group relay to share the events", err)
+	}
+	if err != nil {
+		cmd.Warn(fmt.Errorf("the targets of other relays are not checked: %w", err))
+		return func() {}, nil
+	}
+	return func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		_ = lock.Unlock(ctx) // else its lease ends
+	}, nil
 }
 
 func localTarget(cmd *console.Invocation, l relay.Local) (relay.Target, error) {

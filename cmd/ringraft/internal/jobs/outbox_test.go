@@ -108,3 +108,39 @@ func TestEventsThatCannotBeDeliveredGoAside(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoTargetsDoNotShareTheDefaultGroup(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	arrived, release := make(chan struct{}), make(chan struct{})
+	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/first" {
+			close(arrived)
+			<-release
+		}
+	}))
+	defer hook.Close()
+	relay := func(outbox, path string, flags ...string) clitest.Outcome {
+		return s.Run(t, append([]string{"outbox", "relay", outbox, "--to", hook.URL + path, "--until-empty"}, flags...)...)
+	}
+	s.Run(t, "outbox", "emit", "orders", "order:7", "paid")
+	first := make(chan clitest.Outcome)
+	go func() { first <- relay("orders", "/first") }()
+	<-arrived
+	relay("orders", "/second").Check(t, console.ExitUsage, "", "its own --group")
+	relay("orders", "/second", "--group", "audit").Check(t, console.ExitDone, "", "")
+	relay("mails", "/second").Check(t, console.ExitDone, "", "")
+	close(release)
+	(<-first).Check(t, console.ExitDone, "", "")
+	relay("orders", "/moved").Check(t, console.ExitDone, "", "")
+}
+
+func TestARelayReportsMissedEvents(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewShell(t)
+	s.Run(t, "outbox", "emit", "orders", "order:7", "first")
+	s.Run(t, "outbox", "relay", "orders", "--until-empty", "--", "true").Check(t, console.ExitDone, "", "")
+	s.Run(t, "outbox", "trim", "orders").Check(t, console.ExitDone, "1\n", "")
+	s.Run(t, "outbox", "emit", "orders", "order:7", "second")
+	s.Run(t, "outbox", "relay", "orders", "--group", "late", "--until-empty", "--", "true").Check(t, console.ExitDone, "", "1 events before")
+}
