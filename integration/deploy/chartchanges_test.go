@@ -75,6 +75,9 @@ func chartChanges() map[string]chartChange {
 		},
 
 		"an open release": {asItIs: true, objects: five, values: "nodes: 5", refusal: "protectedMode=false"},
+		"a sync of an open release with one node": {
+			asItIs: true, offline: true, install: true, values: "nodes: 1, initialNodes: 1, replicas: 1", refusal: "protectedMode=false",
+		},
 		"a release that stays open": {
 			asItIs: true, objects: five, values: "nodes: 5, protectedMode: false", has: []string{`PROTECTED_MODE, value: "no"`}, lack: []string{"REQUIREPASS"},
 		},

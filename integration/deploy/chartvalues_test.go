@@ -62,8 +62,8 @@ func checkValuesOfChartWithoutSchema(t *testing.T) {
 		"--set=storage.size=1Pi,resources.limits.ephemeral-storage=1E9,resources.requests=null",
 		"--set=storage.size=10GB,image.pullSecrets={a},environment.A={a,b},podAnnotations.a=true",
 	} {
-		for _, chart := range []string{released, chartDir} {
-			out, err := exec.Command("helm", "template", chart, flag).CombinedOutput()
+		for chart, upgradeStep := range map[string][]string{released: nil, chartDir: {"--set=password.generate=true"}} {
+			out, err := exec.Command("helm", append([]string{"template", chart, flag}, upgradeStep...)...).CombinedOutput()
 			if err != nil {
 				t.Errorf("helm template %s %s: %v\n%s", chart, flag, err, out)
 			}
@@ -102,14 +102,14 @@ func checkChartValues(t *testing.T) {
 		},
 		"the cluster port of 1.3.0, reused": {"redisCluster: {enabled: true, ports: null}", []string{`RESP_CLUSTER, value: "0.0.0.0:7000"`}, []string{"7001"}},
 		"a witness": {
-			"{nodes: 2, initialNodes: 2, witness: {enabled: true}, certs: {certManager: {enabled: true}}}",
+			"{nodes: 2, initialNodes: 2, witness: {enabled: true}, password: {generate: true}, certs: {certManager: {enabled: true}}}",
 			[]string{"name: ringraft-witness\n", ",ringraft-witness-0=ringraft-witness-0.ringraft-nodes.default.svc:7411", "ringraft:///node/ringraft-witness-0", "path: ringraft-witness-0/tls.key"},
 			[]string{"WARNING", "saves memory only", "ringraft-2.ringraft-nodes.default.svc:7411"},
 		},
 		"one node waits for no other": {
-			"{nodes: 1, initialNodes: 1}", []string{`JOIN, value: "ringraft-0.ringraft-nodes.default.svc:7411"`}, nil,
+			"{nodes: 1, initialNodes: 1, password: {generate: true}}", []string{`JOIN, value: "ringraft-0.ringraft-nodes.default.svc:7411"`}, nil,
 		},
-		"a witness that joins": {"witness: {enabled: true, resources: null}", []string{memory + `"256MiB"`, "seq 0 2) witness-0", "saves memory only"}, []string{"ringraft-witness-0="}},
+		"a witness that joins": {"{witness: {enabled: true, resources: null}, password: {generate: true}}", []string{memory + `"256MiB"`, "seq 0 2) witness-0", "saves memory only"}, []string{"ringraft-witness-0="}},
 		"more patience":        {"downAfter: 3s", []string{`RINGRAFT_DOWN_AFTER, value: "3s"`}, []string{"WARNING"}},
 		"compression":          {"compress: true", []string{`RINGRAFT_COMPRESS, value: "true"`}, []string{"WARNING"}},
 		"two copies in memory": {"memoryCopies: 2", []string{`RINGRAFT_MEMORY_COPIES, value: "2"`}, []string{"witness", "WARNING"}},
@@ -219,13 +219,13 @@ func renderChart(t *testing.T, text string) ([]byte, error) {
 func checkWrongChartValues(t *testing.T) {
 	t.Parallel()
 	for values, cause := range map[string]string{
-		"environment: {RINGRAFT_REQUIREPASS: {secretKeyRef: {name: s, key: k}}}":      "valueFrom",
-		"environment: {RINGRAFT_REQUIREPASS: {valueFrom: {secretKeyRef: {name: s}}}}": "key",
-		"environment: [{name: A, value: b}]":                                          "environment",
-		"archive: {restore: true}":                                                    "archive.location",
-		"{nodes: 1, initialNodes: 1, witness: {enabled: true}}":                       "two nodes",
-		"redisCluster: {enabled: true, ports: 402}":                                   "the limit is",
-		"redisCluster: {enabled: true, ports: 7000-7015}":                             "ports",
+		"environment: {RINGRAFT_REQUIREPASS: {secretKeyRef: {name: s, key: k}}}":       "valueFrom",
+		"environment: {RINGRAFT_REQUIREPASS: {valueFrom: {secretKeyRef: {name: s}}}}":  "key",
+		"environment: [{name: A, value: b}]":                                           "environment",
+		"archive: {restore: true}":                                                     "archive.location",
+		"{nodes: 1, initialNodes: 1, witness: {enabled: true}, password: {secret: p}}": "two nodes",
+		"redisCluster: {enabled: true, ports: 402}":                                    "the limit is",
+		"redisCluster: {enabled: true, ports: 7000-7015}":                              "ports",
 		"downAfter: 3000":                    "downAfter",
 		"memoryCopies: 1":                    "memoryCopies",
 		"password: hunter2":                  "password",
@@ -247,7 +247,7 @@ func checkWrongChartValues(t *testing.T) {
 // checkWitnessPod gives the nodes all that a witness must not get.
 func checkWitnessPod(t *testing.T) {
 	t.Parallel()
-	out, err := renderChart(t, `{nodes: 2, initialNodes: 2, witness: {enabled: true, nodeSelector: {pool: small}}, resources: {limits: {memory: 8Gi}},
+	out, err := renderChart(t, `{nodes: 2, initialNodes: 2, witness: {enabled: true, nodeSelector: {pool: small}}, resources: {limits: {memory: 8Gi}}, password: {generate: true},
   environment: {RINGRAFT_MAXMEMORY: 4gb, RINGRAFT_MEMORY: 7GiB, RINGRAFT_LOG_FORMAT: json}, archive: {location: "s3://bucket", restore: true, identitySecret: private}}`)
 	nodes, witness, _ := strings.Cut(string(out), "name: ringraft-witness\n")
 	witness, _, _ = strings.Cut(witness, "NOTES:")

@@ -23,6 +23,12 @@
 {{- if not (or (include "namesLogin" .) (include "passwordSource" .) $choosesMode) }}
 {{- fail "the values name no password, and other machines need one: give it to the clients, and set password.generate=true or password.secret. Or set protectedMode=false to let everybody in, or protectedMode=true if the cluster gets its users in another way" }}
 {{- end }}
+{{- /* A sync looks like an install. If it is an upgrade, the first new pod waits for the Secret, and the others must serve without it. */}}
+{{- $guessesInstall := and (include "generatesPassword" .) (kindIs "invalid" (.Values.password).generate) (not (include "createsSecrets" .)) }}
+{{- $sparesNoPod := or (has (int .Values.nodes) (list 1 2)) (has (int .Values.replicas) (list 1 2)) (include "witness" .) }}
+{{- if and $guessesInstall $sparesNoPod (not (.Values.recovery).args) }}
+{{- fail "the values name no password, and helm template cannot see whether the release is new: set password.generate=true or password.secret, or protectedMode=false to let everybody in" }}
+{{- end }}
 {{- $identity := and $archive.restore $archive.identitySecret }}
 {{- $redisTLS := .Values.redisTLS | default dict }}
 {{- $plainRedis := eq (toString $redisTLS.enabled) "false" }}
