@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -15,6 +17,30 @@ import (
 	"github.com/ringraft/ringraft/internal/testkit/redisconn"
 	"github.com/ringraft/ringraft/internal/testkit/suite"
 )
+
+func TestTheTourShowsAnEviction(t *testing.T) {
+	t.Parallel()
+	livecluster.WaitForTurn(t)
+	d := cluster.NewDev(t)
+	d.Start(t, suite.Timeout, livecluster.Program(t), "--cache")
+	if err := d.AwaitLog(suite.Timeout, "Ctrl-C stops"); err != nil {
+		t.Fatal(err)
+	}
+	_, tour, _ := strings.Cut(d.Log(), "and store three:")
+	tour, _, _ = strings.Cut(tour, "Ctrl-C stops")
+	shell := exec.Command("sh", "-ec", tour)
+	shell.Env = cluster.Env()
+	out, err := shell.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v: %s", tour, err, out)
+	}
+	c := liveDev{d, t}.connect()
+	for key, want := range map[string]error{"{lru}a": client.ErrNotFound, "{lru}b": nil, "{lru}c": nil} {
+		if _, err := c.Get(t.Context(), key); !errors.Is(err, want) {
+			t.Errorf("%s: %v; want %v. The tour has printed:\n%s", key, err, want, out)
+		}
+	}
+}
 
 // TestDevClusterSurvivesAKill goes the way of the README's tour: dev, set, kill -9 of
 // one node, get, the node comes back, Ctrl-C.

@@ -224,7 +224,8 @@ func (s *site) gains() []string {
 	probes := []struct{ name, request, success string }{
 		{"GET", "GET secret\r\nQUIT\r\n", siteValue},
 		{"GET after AUTH", "AUTH default x\r\nHELLO 3 AUTH default x\r\nRESET\r\nGET secret\r\nQUIT\r\n", siteValue},
-		{"CONFIG SET", "CONFIG SET maxmemory-policy noeviction\r\nPING x\r\n*x\r\n", "+OK"},
+		{"CONFIG SET", "CONFIG SET maxmemory-policy noeviction\r\nPING x\r\n*x\r\n", `\+OK`},
+		{"SENTINEL FAILOVER", "SENTINEL FAILOVER mymaster\r\n*x\r\n", `\+OK|INPROG|NOGOODSLAVE|failover has failed`},
 		{"HTTP", "GET /secret" + ending, siteValue},
 		{"metrics", "GET /metrics" + ending, "ringraft_"},
 	}
@@ -242,7 +243,9 @@ func (s *site) gains() []string {
 		address := net.JoinHostPort(s.host(0), port)
 		for _, secure := range []*tls.Config{nil, {InsecureSkipVerify: true}} {
 			for _, p := range probes {
-				trying.Go(func() { note(p.name+" at "+port, strings.Contains(s.exchange(address, secure, p.request), p.success)) })
+				trying.Go(func() {
+					note(p.name+" at "+port, regexp.MustCompile(p.success).MatchString(s.exchange(address, secure, p.request)))
+				})
 			}
 			trying.Go(func() { note("Go at "+port, s.readsNatively(address, secure)) })
 		}
@@ -308,7 +311,7 @@ func TestAStrangerGetsIntoNoDeployment(t *testing.T) {
 			s.login = append(s.login, "RINGRAFT_ENDPOINTS="+s.host(0)+":7401")
 		},
 		open: func(s *site) {
-			s.start(nil, "server", "--address", s.host(0), "--init", "n1="+s.host(0), "--insecure")
+			s.start(nil, "server", "--address", s.host(0), "--init", "n1="+s.host(0), "--insecure", "--sentinel", s.host(0)+":26379")
 			s.login = append(s.login, "RINGRAFT_ENDPOINTS="+s.host(0)+":7401")
 		},
 	} {
@@ -318,7 +321,7 @@ func TestAStrangerGetsIntoNoDeployment(t *testing.T) {
 			s.await("set", "secret", siteValue)
 			var want []string
 			if name == open {
-				want = []string{"CONFIG SET at 6379", "GET after AUTH at 6379", "GET at 6379", "Go at 7401", "HTTP at 7431", "a join", "metrics at 7441"}
+				want = []string{"CONFIG SET at 6379", "GET after AUTH at 6379", "GET at 6379", "Go at 7401", "HTTP at 7431", "SENTINEL FAILOVER at 26379", "a join", "metrics at 7441"}
 			}
 			if got := s.gains(); !slices.Equal(got, want) {
 				t.Errorf("at the ports %v, a stranger succeeds with %q; want %q", s.ports(), got, want)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -218,6 +219,14 @@ func TestAStalledMoveServesNoExpiredKeyAndResumes(t *testing.T) {
 	awaitText(t, "unfinished move", func() string { return fmt.Sprint(c.conn.Do("GET", "token")) })
 	if _, err := c.client.Get(t.Context(), "token"); err == nil {
 		t.Error("the Go client gets the expired key")
+	}
+	for key, want := range map[string]int{"token": http.StatusUnprocessableEntity, "session": http.StatusOK} {
+		res, err := http.Get("http://" + c.http + "/" + key)
+		mustSucceed(t, err)
+		res.Body.Close()
+		if res.StatusCode != want {
+			t.Errorf("HTTP answers %d for %s; want %d", res.StatusCode, key, want)
+		}
 	}
 	c.want("open", "GET", "session")
 	source.do("EXPIRE", "token", 3600)

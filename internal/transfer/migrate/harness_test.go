@@ -103,6 +103,7 @@ func startRedis(t *testing.T, flags ...string) *testServer {
 
 // testCluster is a cluster of two groups. It collects the notes for the user.
 type testCluster struct {
+	http string // its address
 	*testServer
 	client *client.Client
 
@@ -116,7 +117,7 @@ func startCluster(t *testing.T) *testCluster {
 	cl, err := client.New(t.Context(), client.Config{Endpoints: local.Endpoints(), RequestTimeout: patience})
 	mustSucceed(t, err)
 	t.Cleanup(func() { cl.Close() })
-	return &testCluster{testServer: dialTestServer(t, local.Redis()[0]), client: cl}
+	return &testCluster{testServer: dialTestServer(t, local.Redis()[0]), client: cl, http: local.HTTP()[0]}
 }
 
 func (c *testCluster) open() *Cluster {
