@@ -35,6 +35,8 @@ type rights struct {
 	Limits
 	all         bool // everything is allowed, apart from Commands and Channels
 	hidesStatus bool // see User.Observes
+
+	loosePatterns *atomic.Bool // that of the directory, or nil
 }
 
 var (
@@ -99,6 +101,8 @@ type Directory struct {
 	stranger  *User // the same on another machine, see Visitor
 	rules     Rules
 	verifiers *login.Verifiers
+
+	loosePatterns atomic.Bool // see LoosenPatterns
 
 	mu       sync.Mutex
 	accounts []Account                 // ascending by name
@@ -178,7 +182,7 @@ func (d *Directory) rightsLocked(name string) *rights {
 	if a.OwnDatabases {
 		a.May &^= Admin
 	}
-	return &rights{Rights: a.Rights, Limits: a.Limits, all: a.May&Admin != 0}
+	return &rights{Rights: a.Rights, Limits: a.Limits, all: a.May&Admin != 0, loosePatterns: &d.loosePatterns}
 }
 
 // Has reports whether there is a user with this name.

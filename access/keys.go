@@ -14,15 +14,23 @@ type use int
 const (
 	reading use = iota
 	writing
+	updating // both, in one command
 )
 
-func (g Grant) allows(how use) bool { return how == reading && g.Read || how == writing && g.Write }
+func (g Grant) allows(how use) bool { return (how == writing || g.Read) && (how == reading || g.Write) }
 
 // Reads reports whether the user may read a key.
 func (u *User) Reads(key []byte) bool { return u.current().grantsKey(key, reading) }
 
 // Writes reports whether the user may write a key.
 func (u *User) Writes(key []byte) bool { return u.current().grantsKey(key, writing) }
+
+// JoinsPatterns reports whether the user needs two patterns of an ACL line to read and write a key. As in Redis, it must then not do both
+// in one command.
+func (u *User) JoinsPatterns(key []byte) bool {
+	r := u.current()
+	return len(r.Commands) > 0 && !r.hasLoosePatterns() && !r.grantsKey(key, updating) && u.Reads(key) && u.Writes(key)
+}
 
 // ReadsAll reports whether the user may read all keys with a prefix.
 func (u *User) ReadsAll(prefix []byte) bool {

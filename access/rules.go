@@ -80,11 +80,18 @@ func (u *User) SubscribesAll(prefix []byte) bool {
 // Otherwise it must lie under one of the user's prefixes. See also [User.SkipsChannel].
 func (u *User) SubscribesPattern(pattern []byte) bool {
 	r := u.current()
-	if r.OwnChannels && !slices.Contains(r.Channels, "*") {
-		return slices.Contains(r.ChannelPatterns, string(pattern)) || slices.Contains(r.Channels, string(pattern))
+	if !r.OwnChannels || slices.Contains(r.Channels, "*") {
+		return u.SubscribesAll(glob.LiteralPrefix(pattern))
 	}
-	return u.SubscribesAll(glob.LiteralPrefix(pattern))
+	isOwn := slices.Contains(r.ChannelPatterns, string(pattern)) || slices.Contains(r.Channels, string(pattern))
+	return isOwn || r.hasLoosePatterns() && u.SubscribesAll(glob.LiteralPrefix(pattern))
 }
+
+// LoosenPatterns lifts the limits of [User.SubscribesPattern] and [User.JoinsPatterns]. That holds below feature level 61, so that the update
+// of a node locks nobody out.
+func (d *Directory) LoosenPatterns(loose bool) { d.loosePatterns.Store(loose) }
+
+func (r *rights) hasLoosePatterns() bool { return r.loosePatterns != nil && r.loosePatterns.Load() }
 
 func (u *User) hasChannel(name []byte, how use) bool {
 	r := u.current()

@@ -64,6 +64,8 @@ type NodeStatus struct {
 	MissingPorts int `codec:"missing_ports,omitempty"`
 	// DataInMemory says that its data directory is in memory, as in a tmpfs. Disk is then a part of ProcessMemory.
 	DataInMemory bool `codec:"data_in_memory,omitempty"`
+	// Polled says that, since its start, a client has sent a pop that does not block, and that is final from feature level 61 on.
+	Polled bool `codec:"polled,omitempty"`
 }
 
 // ClockStatus compares the clocks, in ms. Differences under 2 s count as 0. See docs/decisions/0108-cluster-time.md.

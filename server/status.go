@@ -22,6 +22,7 @@ const shownSlow = reqlog.Reported
 // describe adds what the node knows of its clients to its status.
 func (n *Node) describe(s *op.NodeStatus) {
 	n.countRequests(s)
+	s.Polled = n.polled.Load()
 	s.RSS = residentBytes()
 	s.ProcessMemory = n.cfg.ProcessMemory
 	s.DataInMemory = n.cfg.memoryVolume > 0

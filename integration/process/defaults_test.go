@@ -66,10 +66,13 @@ func TestClustersOf150FollowTheUpgradeSteps(t *testing.T) {
 	for name, test := range map[string]struct {
 		flags   []string
 		changes []string
+		choice  string // without which cluster upgrade refuses
 	}{
-		"cache": {[]string{"--groups", "3"}, []string{"policy:", "password:", "pops:"}},
-		"store": {[]string{"--maxmemory-policy", "noeviction"}, []string{"outboxes:", `rule set "shop:big:" --no-flush`}},
-		"users": {[]string{"--maxmemory-policy", "noeviction", "--requirepass", password}, []string{"keep all keys: shop", "join:"}},
+		"cache": {[]string{"--groups", "3"}, []string{"policy:", "password:", "pops:"}, "--maxmemory-policy allkeys-lru"},
+		"store": {[]string{"--maxmemory-policy", "noeviction"}, []string{"outboxes:", `rule set "shop:big:" --no-flush`}, "--accept outboxes,pops"},
+		"users": {
+			[]string{"--maxmemory-policy", "noeviction", "--requirepass", password}, []string{"keep all keys: shop", "join:", "patterns:"}, "--accept patterns",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -105,13 +108,15 @@ func TestClustersOf150FollowTheUpgradeSteps(t *testing.T) {
 			case "store":
 				_, first := run(released, "rule set shop: --no-flush")
 				_, second := run(released, "rule set shop:big: --compress")
-				if err := errors.Join(first, second); err != nil {
+				_, third := run(released, "outbox emit orders order:7 paid")
+				if err := errors.Join(first, second, third); err != nil {
 					t.Fatal(err)
 				}
 			case "users":
 				conn := redisconn.Dial(t, c.Nodes[0].RESP)
 				wantReply(t, conn, "AUTH "+password, "+OK")
 				wantReply(t, conn, "ACL SETUSER shop on >"+password+" ~shop:* +@all", "+OK")
+				wantReply(t, conn, "ACL SETUSER reader on >"+password+" ~news resetchannels &news:* +@pubsub", "+OK")
 				login.User = "shop"
 			}
 			current := livecluster.Program(t)
@@ -134,15 +139,27 @@ func TestClustersOf150FollowTheUpgradeSteps(t *testing.T) {
 				node.Start()
 				waitCaughtUpUnderLoad(c)
 			}
-			upgrade := "cluster upgrade"
-			if cache != nil {
-				if out, err := run(current, upgrade); livecluster.ExitCode(err) != 2 || !strings.Contains(out, "--maxmemory-policy") {
-					t.Errorf("without a policy: %v: %s", err, out)
-				}
-				upgrade += " --maxmemory-policy allkeys-lru"
+			subscribe := func(want string) {
+				conn := redisconn.Dial(t, c.Nodes[0].RESP)
+				wantReply(t, conn, "AUTH reader "+password, "+OK")
+				wantReply(t, conn, "PSUBSCRIBE news:sport:*", want)
 			}
-			if out, err := run(current, upgrade); err != nil || !strings.Contains(out, fmt.Sprint(op.NewestFeatures)) {
+			switch name {
+			case "store":
+				awaitReply(t, c.Nodes[1].RESP, "RPOP jobs", "$-1")
+			case "users":
+				subscribe("*3")
+			}
+			named, _ := strings.CutSuffix(test.choice, " allkeys-lru")
+			if out, err := run(current, "cluster upgrade"); livecluster.ExitCode(err) != 2 || !strings.Contains(out, named) {
+				t.Errorf("without %s: %v: %s", named, err, out)
+			}
+			if out, err := run(current, "cluster upgrade "+test.choice); err != nil || !strings.Contains(out, fmt.Sprint(op.NewestFeatures)) {
 				t.Fatalf("%v: %s", err, out)
+			}
+			if name == "users" {
+				waitCaughtUpUnderLoad(c)
+				subscribe("-NOPERM")
 			}
 			if cache != nil {
 				cache.evictOnEveryReplica()
@@ -203,6 +220,7 @@ func TestValuesWithoutPersistenceEndWithTheProcess(t *testing.T) {
 		"a stop":            {},
 		"a kill":            {kill: true},
 		"a named directory": {env: "RINGRAFT_DATA=mine", stays: true},
+		"an archive":        {env: "RINGRAFT_ARCHIVE=" + t.TempDir(), stays: true},
 		"appendonly":        {command: "CONFIG SET appendonly yes", kill: true, stays: true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -27,13 +29,14 @@ var (
 		+get -get +set -set -del -flushall +flushdb -keys +scan -scan +subscribe +publish -eval +config|get -config|set +client|list -info`)
 	// aclNames serve as keys and as channels.
 	aclNames = strings.Fields("shop:1 shop:3 user:id log:1 news news:1 other *")
-	// aclForms are commands whose keys are not at fixed places. Each ? is a name.
+	// aclForms are commands whose keys are not at fixed places, or that need numbers. Each ? is a name.
 	aclForms = []string{
 		"EVAL return 1 ?", "EVAL_RO return 1 ?", "FCALL f 1 ?", "ZUNIONSTORE ? 2 ? ?", "ZINTER 2 ? ?", "ZDIFFSTORE ? 1 ?", "SINTERCARD 2 ? ?",
 		"LMPOP 2 ? ? LEFT", "ZMPOP 1 ? MIN", "BLMPOP 0.01 1 ? LEFT", "XREAD STREAMS ? ? 0 0", "XREADGROUP GROUP g c STREAMS ? >",
 		"SORT ? STORE ?", "GEORADIUS ? 1 1 1 km STORE ?", "GEOSEARCHSTORE ? ? FROMLONLAT 1 1 BYRADIUS 1 km", "BITOP AND ? ? ?",
 		"SET ? v GET", "SET ? v", "MSET ? v ? v", "MGET ? ?", "DEL ? ?", "PFMERGE ? ?", "PFCOUNT ? ?", "SUNIONSTORE ? ? ?", "BLPOP ? ? 0.01",
 		"LMOVE ? ? LEFT LEFT", "BITFIELD ? GET u8 0", "BITFIELD ? SET u8 0 1", "SUBSCRIBE ? ?", "PSUBSCRIBE ? ?", "PSUBSCRIBE news:*",
+		"INCRBY ? 1", "DECRBY ? 1", "SETBIT ? 0 1", "SETRANGE ? 0 v", "GETRANGE ? 0 1", "GETBIT ? 0", "EXPIRE ? 1", "SETEX ? 1 v",
 	}
 )
 
@@ -41,7 +44,7 @@ var (
 func TestACLLinesAllowNoMoreThanInRedis(t *testing.T) {
 	t.Parallel()
 	theirs := startRedisServer(t)
-	c := livecluster.Start(t, 1, "--replicas", "1", "--resp-mode", "standalone")
+	c := startWithHTTP(t, "--resp-mode", "standalone")
 	ours := redisconn.Dial(t, c.Nodes[0].RESP)
 	ours.Must(t, "CONFIG", "SET", "requirepass", aclPassword)
 	ours.Must(t, "AUTH", aclPassword)
@@ -53,6 +56,9 @@ func TestACLLinesAllowNoMoreThanInRedis(t *testing.T) {
 		var sent []string
 		for range 1 + random.IntN(2) { // a later line edits the user
 			line := []string{"ACL", "SETUSER", user, "on", ">" + aclPassword}
+			if i%4 == 0 { // else most users have no command, and their keys stay untested
+				line = append(line, "+@all")
+			}
 			for range 1 + random.IntN(5) {
 				line = append(line, aclWords[random.IntN(len(aclWords))])
 			}
@@ -68,12 +74,29 @@ func TestACLLinesAllowNoMoreThanInRedis(t *testing.T) {
 			tried := aclTrial{t, c, theirs, user, sent}
 			refused += tried.commands(forms, random)
 			tried.nativeProtocol()
+			tried.http()
 		}
 	}
 	if refused < 5000 {
 		t.Errorf("Redis has refused only %d commands", refused)
 	}
 }
+
+func startWithHTTP(t *testing.T, flags ...string) *livecluster.Cluster {
+	c := livecluster.New(t, 1, append(flags, "--replicas", "1")...)
+	c.Nodes[0].HTTP = livecluster.FreeAddresses(t, 1)[0]
+	c.Nodes[0].Args = append(c.Nodes[0].Args, "--http", c.Nodes[0].HTTP)
+	c.StartAll()
+	return c
+}
+
+func basicLogin(user string) string {
+	return "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+aclPassword))
+}
+
+// aclRefusal matches the replies to a command that has not run: the user lacks the right, or nobody can run it. Commands that
+// read their numbers before they check the key are in aclForms too.
+var aclRefusal = regexp.MustCompile(`^-(NOPERM|ERR unknown (sub)?command|ERR (value|bit offset) is not an integer)`)
 
 // commandForms returns each command and subcommand of Redis with its fewest arguments, and with one more if it takes that.
 func commandForms(t *testing.T, theirs *redisconn.Conn) (forms []string) {
@@ -120,9 +143,11 @@ func (a aclTrial) commands(forms []string, random *rand.Rand) (refused int) {
 		}
 		refused++
 		got := conn.Must(a.T, args...)
-		if !strings.HasPrefix(got, "-") {
+		if !aclRefusal.MatchString(got) {
 			a.Errorf("with %q, Redis refuses %q, and we answer %.60q", a.lines, args, got)
-			return refused
+			if !strings.HasPrefix(got, "-") { // the connection may be in another mode
+				return refused
+			}
 		}
 	}
 	return refused
@@ -149,12 +174,28 @@ func (a aclTrial) nativeProtocol() {
 	}
 }
 
+func (a aclTrial) http() {
+	for _, key := range aclNames {
+		path := "/" + url.PathEscape(key)
+		for command, request := range map[string][3]string{
+			"GET " + key:        {http.MethodGet, path, ""},
+			"SET " + key + " v": {http.MethodPut, path, "v"},
+			"DEL " + key:        {http.MethodDelete, path, ""},
+		} {
+			if !a.redisRefuses(strings.Fields(command)...) {
+				continue
+			}
+			status, _, _ := livecluster.RequestHTTP(a.T, a.cluster.Nodes[0].HTTP, request[0], request[1], request[2], basicLogin(a.user), "Content-Type: text/plain")
+			if status != http.StatusForbidden {
+				a.Errorf("with %q, Redis refuses %s, and HTTP answers %d", a.lines, command, status)
+			}
+		}
+	}
+}
+
 func TestAUserOfAnACLLineKeepsAllProtocolsForItsKeys(t *testing.T) {
 	t.Parallel()
-	c := livecluster.New(t, 1, "--replicas", "1")
-	c.Nodes[0].HTTP = livecluster.FreeAddresses(t, 1)[0]
-	c.Nodes[0].Args = append(c.Nodes[0].Args, "--http", c.Nodes[0].HTTP)
-	c.StartAll()
+	c := startWithHTTP(t)
 	admin := redisconn.Dial(t, c.Nodes[0].RESP)
 	admin.Must(t, "CONFIG", "SET", "requirepass", aclPassword)
 	admin.Must(t, "AUTH", aclPassword)
@@ -171,8 +212,7 @@ func TestAUserOfAnACLLineKeepsAllProtocolsForItsKeys(t *testing.T) {
 			if allowed && err != nil || !allowed && !errors.Is(err, op.ErrForbidden) {
 				t.Errorf("with %s, the Go client sets %s: %v", rules, key, err)
 			}
-			login := "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+aclPassword))
-			status, _, _ := livecluster.RequestHTTP(t, c.Nodes[0].HTTP, "GET", "/"+key, "", "Authorization: "+login)
+			status, _, _ := livecluster.RequestHTTP(t, c.Nodes[0].HTTP, "GET", "/"+key, "", basicLogin(user))
 			if allowed && status != http.StatusOK || !allowed && status != http.StatusForbidden {
 				t.Errorf("with %s, HTTP gets %s: %d", rules, key, status)
 			}

@@ -66,7 +66,7 @@ func (m *month) upgrade() {
 		m.awaitHealth()
 		allProceed(m.t, m.jobs())
 	}
-	m.run("cluster", "upgrade", "--maxmemory-policy", cmp.Or(m.settings["maxmemory-policy"], "volatile-allstrings-lru"))
+	m.run("cluster", "upgrade", "--accept", "pops", "--maxmemory-policy", cmp.Or(m.settings["maxmemory-policy"], "volatile-allstrings-lru"))
 	if m.witness {
 		m.convertToWitness(m.master())
 	}

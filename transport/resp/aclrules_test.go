@@ -47,6 +47,7 @@ func TestRulesAreEnforced(t *testing.T) {
 		{"~* +@hash -@write +hdel", "HGET h f,HDEL h f", "HSET h f v,HGETDEL h FIELDS 1 f,GET k"},
 		{"~a* &* +@all", "MSETEX 1 a k,PUBLISH news x", "GET k,GET ,MSETEX 2 a v k v,GEORADIUS ag 1 1 1 m STORE k,ACL SETUSER u ~*"},
 		{"~* &news &a:* +@all", "PUBLISH news x,PSUBSCRIBE a:*", "PUBLISH news2 x,PSUBSCRIBE a:b*,SUBSCRIBE k,PSUBSCRIBE news*," + script + "publish k x"},
+		{"%R~* %W~k* +@all", "GET k,SET k 1,RPUSH kl a", "INCR k,SET k 1 GET,GETEX k,LPOP kl,RENAME k k2"},
 		{"~* resetchannels +@all", "GET k", "PUBLISH k x"},
 		{"%R~k* ~a*,+get,+set", "GET k,SET a v", "SET k v,DEL a"},
 		{"~k*,+@read", "GET k", "SET k v,PING"},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
@@ -101,6 +102,7 @@ func (v *View) applyAccess(m placement.Map) {
 	if m.Epoch >= v.Joined { // a node that joins gets all older maps, and the first ones let anybody in
 		v.Users.Set(m.Users)
 	}
+	v.Users.LoosenPatterns(!compat.At(m.FeatureLevel).SafeDefaults)
 	v.cfg.Revoke(m.Revoked)
 	v.cfg.Pin(m.Pinned)
 }

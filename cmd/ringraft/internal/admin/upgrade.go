@@ -24,23 +24,25 @@ This cannot be undone: older versions no longer start. Until the upgrade, any no
 downgraded.
 
 A cluster in which nobody has chosen maxmemory-policy must do so first, or with the flag.
+Other changes that can harm this cluster's programs must be named with --accept.
 
-Exit codes: 2 the level would not rise or the policy is missing, 5 a node does not answer.
+Exit codes: 2 the level would not rise or a choice is missing, 5 a node does not answer.
 
 Examples:
   ringraft cluster upgrade-check
   ringraft cluster upgrade`,
 		Flags: append(console.ClientFlags(),
 			&cli.StringFlag{Name: "maxmemory-policy", Usage: "the cluster's `POLICY` from now on, such as noeviction or allkeys-lru"},
+			&cli.StringFlag{Name: "accept", Usage: "`NAME,…` of the changes of upgrade-check that you are ready for"},
 		),
 		Action: con.ConnectedAction(0, 0, upgrade),
 	}
 }
 
 func upgrade(ctx context.Context, cmd *console.Invocation, _ []string) error {
-	m, err := cmd.Client.Map(ctx)
+	m, nodes, err := Survey(ctx, cmd.Client)
 	if err != nil {
-		return fmt.Errorf("fetching the cluster map: %w", err)
+		return fmt.Errorf("fetching the cluster's status: %w", err)
 	}
 	policy := cmd.CLI.String("maxmemory-policy")
 	if policy == "" && m.Settings.EvictsUnasked() {
@@ -49,6 +51,10 @@ func upgrade(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	}
 	if _, err := m.WithSetting("maxmemory-policy", policy); err != nil && policy != "" {
 		return console.Usagef("--%w", err)
+	}
+	if open := unaccepted(upgradeChanges(ctx, cmd.Client, m, nodes), strings.Split(cmd.CLI.String("accept"), ",")); len(open) > 0 {
+		return console.Usagef("the upgrade can harm programs of this cluster: %s. See ringraft cluster upgrade-check, and then add %s",
+			open[0].Text, acceptFlag(open))
 	}
 	level, err := cmd.Client.Upgrade(ctx)
 	if err != nil {
@@ -106,7 +112,11 @@ func checkUpgrade(ctx context.Context, cmd *console.Invocation, _ []string) erro
 		return fmt.Errorf("fetching the nodes' versions: %w", err)
 	}
 	doc := newUpgradeDocument(m, nodes)
-	doc.Changes = upgradeChanges(ctx, cmd.Client, m)
+	doc.Changes = upgradeChanges(ctx, cmd.Client, m, nodes)
+	if open := unaccepted(doc.Changes, nil); len(open) > 0 {
+		doc.Ready = false
+		doc.Summary = strings.Replace(doc.Summary, "cluster upgrade", "cluster upgrade "+acceptFlag(open), 1)
+	}
 	if len(doc.Changes) > 0 {
 		doc.Summary = strings.Replace(doc.Summary, nothingToDo, "see the changes below before you update them", 1)
 	}

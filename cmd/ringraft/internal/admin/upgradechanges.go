@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -21,18 +22,36 @@ type upgradeChange struct {
 	Name   string `json:"name"`
 	Text   string `json:"text"`
 	Remedy string `json:"remedy"`
-	Blocks bool   `json:"blocks"` // cluster upgrade waits for it
+	Blocks bool   `json:"blocks"` // cluster upgrade waits until it is settled or accepted
 }
 
 const policyRemedy = "ringraft cluster config set maxmemory-policy POLICY, with noeviction for a store, allkeys-lru for a cache, " +
 	"or volatile-allstrings-lru to change nothing"
 
+// policyChange is the only change that cannot be accepted as it is.
+const policyChange = "policy"
+
+// unaccepted returns the changes that must still be accepted by name.
+func unaccepted(changes []upgradeChange, accepted []string) []upgradeChange {
+	return slices.DeleteFunc(slices.Clone(changes), func(c upgradeChange) bool {
+		return !c.Blocks || c.Name == policyChange || slices.Contains(accepted, c.Name)
+	})
+}
+
+func acceptFlag(changes []upgradeChange) string {
+	var names []string
+	for _, c := range changes {
+		names = append(names, c.Name)
+	}
+	return "--accept " + strings.Join(names, ",")
+}
+
 // namedUsers is how many names a change lists.
 const namedUsers = 20
 
-func upgradeChanges(ctx context.Context, c *client.Client, m placement.Map) (changes []upgradeChange) {
+func upgradeChanges(ctx context.Context, c *client.Client, m placement.Map, nodes []op.NodeStatus) (changes []upgradeChange) {
 	if m.Settings.EvictsUnasked() {
-		changes = append(changes, upgradeChange{"policy", "nobody has chosen what a full cluster evicts; it evicts strings without a TTL", policyRemedy, true})
+		changes = append(changes, upgradeChange{policyChange, "nobody has chosen what a full cluster evicts; it evicts strings without a TTL", policyRemedy, true})
 	}
 	if compat.At(m.FeatureLevel).SafeDefaults {
 		return changes
@@ -48,6 +67,7 @@ func upgradeChanges(ctx context.Context, c *client.Client, m placement.Map) (cha
 	return append(changes, upgradeChange{
 		Name: "pops", Text: "a pop that does not block is final, even if its reply is lost",
 		Remedy: "if workers poll with RPOP or LPOP: ringraft rule set PREFIX --redelivery, after cluster upgrade",
+		Blocks: slices.ContainsFunc(nodes, func(n op.NodeStatus) bool { return n.Polled }),
 	})
 }
 
@@ -59,6 +79,7 @@ func outboxChanges(ctx context.Context, c *client.Client) []upgradeChange {
 		return []upgradeChange{{
 			Name: "outboxes", Text: "events wait for all consumer groups, and under noeviction a full group refuses new ones",
 			Remedy: "ringraft outbox status NAME lists the groups; remove unused ones with ringraft outbox forget, after cluster upgrade",
+			Blocks: true,
 		}}
 	}
 	return nil
@@ -75,7 +96,7 @@ func userChanges(users []access.Account) (changes []upgradeChange) {
 			Name: "join", Text: "a node without certificates needs the password of an administrator to join", Remedy: "give new nodes --requirepass-file",
 		})
 	}
-	var allKeys, allChannels, someChannels []string
+	var allKeys, allChannels, loosePatterns []string
 	for _, u := range users {
 		isAdmin := u.May&access.Admin != 0
 		hasAllKeys := isAdmin || slices.ContainsFunc(u.Grants, func(g access.Grant) bool { return g.Prefix == "" })
@@ -85,14 +106,15 @@ func userChanges(users []access.Account) (changes []upgradeChange) {
 		if u.Name != "default" && (hasAllKeys && !u.OwnChannels || slices.Contains(u.Channels, "*")) {
 			allChannels = append(allChannels, u.Name)
 		}
-		if len(u.Channels) > 0 && !slices.Contains(u.Channels, "*") {
-			someChannels = append(someChannels, u.Name)
+		hasPrefix := slices.ContainsFunc(u.Channels, func(channel string) bool { return strings.HasSuffix(channel, "*") })
+		if hasPrefix && !slices.Contains(u.Channels, "*") || splitsRights(u) {
+			loosePatterns = append(loosePatterns, u.Name)
 		}
 	}
-	if len(someChannels) > 0 {
+	if len(loosePatterns) > 0 {
 		changes = append(changes, upgradeChange{
-			Name: "patterns", Text: "PSUBSCRIBE needs a rule with exactly its pattern, for these users: " + listNames(someChannels),
-			Remedy: "ACL SETUSER NAME &PATTERN, for each pattern that they subscribe to",
+			Name: "patterns", Text: "PSUBSCRIBE, and a command that reads and writes a key, need one matching rule, for these users: " + listNames(loosePatterns),
+			Remedy: "ACL SETUSER NAME &PATTERN for each pattern that they subscribe to, and ~PATTERN in place of %W~PATTERN", Blocks: true,
 		})
 	}
 	const remedy = "if that is more than their ACL lines meant, send those again to an updated node, as ACL SETUSER NAME reset RULES"
@@ -103,6 +125,14 @@ func userChanges(users []access.Account) (changes []upgradeChange) {
 		changes = append(changes, upgradeChange{Name: "all_channels", Text: "these users keep all channels: " + listNames(allChannels), Remedy: remedy})
 	}
 	return changes
+}
+
+// splitsRights reports whether an ACL line has patterns that only read, and others that only write.
+func splitsRights(u access.Account) bool {
+	grants := slices.Concat(u.Grants, u.Keys, u.Patterns)
+	onlyReads := slices.ContainsFunc(grants, func(g access.Grant) bool { return g.Read && !g.Write })
+	onlyWrites := slices.ContainsFunc(grants, func(g access.Grant) bool { return g.Write && !g.Read })
+	return len(u.Commands) > 0 && onlyReads && onlyWrites
 }
 
 func listNames(names []string) string {

@@ -93,6 +93,18 @@ func (q Request) declaredKeyFlags() (first, others string) {
 	return modifiedKey, modifiedKey
 }
 
+// readsAndWrites reports whether Redis needs both rights for the i-th key.
+func (q Request) readsAndWrites(i int) bool {
+	flags, others := q.declaredKeyFlags()
+	if i > 0 {
+		flags = others
+	}
+	if q.Name == "set" {
+		return slices.ContainsFunc(q.Args[2:], func(arg []byte) bool { return is(arg, "get") })
+	}
+	return strings.HasPrefix(flags, "RW access ")
+}
+
 func (q Request) keySpecs() (specs []keySpec) {
 	first, others := q.declaredKeyFlags()
 	switch keys := q.slotArgs(); {

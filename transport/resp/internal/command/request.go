@@ -158,9 +158,11 @@ func (q Request) CheckKeys(u *access.User) *op.Error {
 // RefusedKey returns the first key that the user may not use with this command.
 func (q Request) RefusedKey(u *access.User) (key []byte, refused bool) {
 	writes := !q.Has(ReadOnly | ReadsKeys)
-	lacks := func(key []byte) bool { return writes && !u.Writes(key) || (!writes || q.Op == nil) && !u.Reads(key) }
-	for _, key := range q.KeyArgs() {
-		if lacks(key) && (!q.Has(Script) || lacks(q.DB.Key(key))) { // those of a script have no prefix yet
+	lacks := func(i int, key []byte) bool {
+		return writes && !u.Writes(key) || (!writes || q.Op == nil) && !u.Reads(key) || u.JoinsPatterns(key) && q.readsAndWrites(i)
+	}
+	for i, key := range q.KeyArgs() {
+		if lacks(i, key) && (!q.Has(Script) || lacks(i, q.DB.Key(key))) { // those of a script have no prefix yet
 			return key, true
 		}
 	}

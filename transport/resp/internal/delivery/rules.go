@@ -3,6 +3,7 @@ package delivery
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/compat"
 	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
@@ -19,8 +20,18 @@ func (t *Tracker) Covers(keys ...[]byte) bool {
 	return !slices.ContainsFunc(keys, func(key []byte) bool { return t.ruleOf(key).NoRedelivery }) && t.Enabled()
 }
 
-// CoversAllPops reports whether a rule asks the same for the pops of a key that do not block.
-func (t *Tracker) CoversAllPops(key []byte) bool { return t.ruleOf(key).Redelivery }
+// CoversAllPops reports whether the same holds for the pops of a key that do not block. It does until the cluster is upgraded to a level at
+// which a rule can ask for it.
+func (t *Tracker) CoversAllPops(key []byte) bool {
+	if compat.At(t.cluster.Map().FeatureLevel).SafeDefaults {
+		return t.ruleOf(key).Redelivery
+	}
+	covers := t.Covers(key)
+	if covers && t.Polled != nil {
+		t.Polled()
+	}
+	return covers
+}
 
 // ruleOf returns the zero Rule for a key without one.
 func (t *Tracker) ruleOf(key []byte) rule.Rule {

@@ -44,6 +44,9 @@ type Node interface {
 
 // Tracker has the unconfirmed deliveries of a node.
 type Tracker struct {
+	// Polled is told of each pop that the upgrade of the cluster would make final. It may be nil.
+	Polled func()
+
 	ctx        context.Context // ends the confirmations
 	node       Node
 	cluster    *caller.Caller
