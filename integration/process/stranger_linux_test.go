@@ -352,7 +352,15 @@ func checkOpenNodeNeedsAChoice(t *testing.T) {
 	}
 	reads := func() bool {
 		s.await("get", "secret")
-		return strings.Contains(s.exchange(s.host(0)+":6379", &tls.Config{InsecureSkipVerify: true}, "GET secret\r\nQUIT\r\n"), siteValue)
+		var reply string
+		suite.Eventually(t, "the Redis port serves", func() error {
+			reply = s.exchange(s.host(0)+":6379", &tls.Config{InsecureSkipVerify: true}, "GET secret\r\nQUIT\r\n")
+			if reply == "" || strings.HasPrefix(reply, "-LOADING") {
+				return fmt.Errorf("it answers %q", reply)
+			}
+			return nil
+		})
+		return strings.Contains(reply, siteValue)
 	}
 	restart()
 	code, err := s.nodes[0].Wait(time.Minute)

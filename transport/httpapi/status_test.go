@@ -93,6 +93,9 @@ func provoke(t *testing.T, r resource, a action, status int) {
 	if a.id == "settle" || a.id == "dropQueue" && found {
 		f.send("POST", "/-/queues/k", `{}`)
 	}
+	if a.id == "dropOutbox" && found {
+		f.send("POST", "/-/transactions", `{"then":[{"emit":{"outbox":"k","key":"k","value":"v"}}]}`)
+	}
 	if a.id == "settle" {
 		var claimed claimsDocument
 		_ = json.Unmarshal([]byte(f.send("POST", target, `{}`).body), &claimed) // else the settlement fails

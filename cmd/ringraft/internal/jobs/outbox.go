@@ -117,7 +117,7 @@ the password of --to-user into RINGRAFT_TO_PASSWORD.
 Examples:
   ringraft outbox relay orders --to https://example.com/hooks
   ringraft outbox relay orders --group mail -- ./send-mail.sh
-  ringraft outbox relay orders --group audit --to kafka://broker:9093/orders --to-tls`,
+  ringraft outbox relay orders --group audit --to kafka://broker:9092/orders`,
 		Flags: console.WithClientFlags(
 			&cli.StringFlag{Name: "to", Usage: "`URL` of a webhook, a NATS subject, or a Kafka topic [$RINGRAFT_TO]"},
 			&cli.DurationFlag{Name: "to-timeout", Usage: "`TIME` limit for delivering an event", DefaultText: "15s, but none for a COMMAND"},
