@@ -34,12 +34,12 @@ build: ## build bin/ringraft
 
 # test runs the short form of the tests, and FULL=1 the usual form. They are vetted by check. RACE=1 runs that under the race detector, except in packages whose tests are
 # sequential: there it finds nothing, and takes minutes. CONCURRENT matches the few tests of these packages that start goroutines.
-SEQUENTIAL = lru op placement collection raftfsm transport/resp/script shard/consensus/freshmodel shard/splitmodel shard/internal/formation internal/released internal/transfer/rdb
+SEQUENTIAL = lru internal/op placement internal/data/collection raftfsm server/resp/script shard/internal/consensus/freshmodel shard/splitmodel shard/internal/formation integration/released internal/redis/rdb
 CONCURRENT = Reader|Wait|Watch|Copies|TakeTurns|ShareMemory|LongSteps
 test: ## run the short tests; FULL=1 runs all, and RACE=1 adds the race detector
 ifdef RACE
 	go test -vet=off $(SEQUENTIAL:%=./%)
-	go test -vet=off -race -run '$(CONCURRENT)' ./lru ./raftfsm ./transport/resp/script
+	go test -vet=off -race -run '$(CONCURRENT)' ./lru ./raftfsm ./server/resp/script
 	go build -race ./...
 	@$(MAKE) --no-print-directory -k -j2 race-simulations race-packages race-processes
 else ifdef FULL
@@ -55,7 +55,7 @@ test-packages:
 test-processes:
 	go test -vet=off -timeout 60m -p 1 $(PROCESSES)
 
-# Under the race detector, fake time holds a test program to one processor, see internal/testkit/bubble. So the simulations run in
+# Under the race detector, fake time holds a test program to one processor, see integration/testkit/bubble. So the simulations run in
 # programs of their own, beside all other tests, and only those in which everything happens. All of them run without it,
 # and so do the commands of the documents and the random programs for Redis.
 RACED = OrderHolds|NoLateHolderWrites|CrashPoints|MembersChangeUnderFaults|GroupsSplit
@@ -114,7 +114,7 @@ month: ## do an operator's routine work on a full cluster
 	go -C integration/redisclients test -count=1 -v -timeout 0 -run '^TestAnOperatorsMonth$(if $(WITNESS),WithAWitness)$$' . -weeks $(WEEKS) -seed $(SEED)
 
 # flakes runs the tests of each package TIMES times, each time in a new process, and keeps the output of failures in soak-out.
-# ONLY="./op ./lru" runs only these packages.
+# ONLY="./internal/op ./lru" runs only these packages.
 TIMES ?= 50
 ONLY ?= ./...
 flakes: ## repeat the tests of each package
@@ -140,7 +140,7 @@ demo-jobs: ## run job queues while nodes are killed
 	@command -v npm >/dev/null || { echo "npm is missing: install Node.js 26"; exit 1; }
 	@cd integration/redisclients && go test -count=1 -timeout 0 -run '^TestNoJobIsLost$$' -jobs $(JOBS) -kills 10 -wait
 
-# bench measures clusters of three nodes on this machine, and prints Markdown tables. bench/README.md explains the rows and options.
+# bench measures clusters of three nodes on this machine, and prints Markdown tables. integration/peers/README.md explains the rows and options.
 ROWS ?= commands,reads,production,mixed,distance,overload,goclient,bullmq,memory,growth,restart,failover
 RUNS ?= 3
 TIME ?= 4s
@@ -154,13 +154,13 @@ bench: build bench-build ## measure Ringraft alone
 	@$(MEASURE) -systems ringraft,standalone -out "$(or $(OUT),bench-out/bench.json)"
 
 # bench-micro runs the micro-benchmarks of codec, memory, state machine and batcher, COUNT
-# times, and compares them with the last run with BASELINE=1, if there is one. PACKAGES="op lru"
+# times, and compares them with the last run with BASELINE=1, if there is one. PACKAGES="raftfsm lru"
 # runs only these, BENCH=Apply only what matches. Benchmarks of seconds are left out.
-PACKAGES ?= op lru raftfsm shard shard/internal/batch
+PACKAGES ?= internal/op lru raftfsm shard shard/internal/batch
 BENCH ?= .
 COUNT ?= 10
 bench-micro: ## run the micro-benchmarks
-	@BASELINE=$(BASELINE) bench/micro.sh $(BENCHSTAT) '$(BENCH)' $(COUNT) $(PACKAGES)
+	@BASELINE=$(BASELINE) .ci/bench-micro $(BENCHSTAT) '$(BENCH)' $(COUNT) $(PACKAGES)
 
 # bench-peers is bench with Redis, Valkey, etcd and NATS in turn. It installs or builds them into bin.
 bench-peers: build bench-build ## measure Ringraft beside Redis, Valkey, etcd and NATS
@@ -174,7 +174,7 @@ bench-front: TIME = 1s
 bench-front: OUT = bench-out/front.json
 bench-front: bench-peers ## measure only the cost of the Redis protocol
 
-# bench-tests runs the tests that measure, see bench/README.md. They compare with the server REDIS. It takes about half an hour.
+# bench-tests runs the tests that measure, see integration/peers/README.md. They compare with the server REDIS. It takes about half an hour.
 REDIS ?= $(or $(RINGRAFT_ORACLE),$(shell command -v redis-server))
 MEASURING = test -count=1 -v -timeout 0
 bench-tests: ## run the tests that measure
@@ -202,13 +202,13 @@ plots: bench-build ## draw the results of bench-peers
 	@bin/peers -plot "$(or $(OUT),bench-out/peers.json)" -plots docs/plots
 
 bench-build:
-	@go -C bench/peers build -o ../../bin/peers .
+	@go -C integration/peers build -o ../../bin/peers .
 
-# check-peers is check and test of the module bench/peers, whose dependencies are many.
+# check-peers is check and test of the module integration/peers, whose dependencies are many.
 check-peers: ## check and test the benchmarks
-	go -C bench/peers vet ./...
-	cd bench/peers && go run $(STATICCHECK) ./...
-	go -C bench/peers test $(if $(RACE),-race) ./...
+	go -C integration/peers vet ./...
+	cd integration/peers && go run $(STATICCHECK) ./...
+	go -C integration/peers test $(if $(RACE),-race) ./...
 
 # check-redisclients is check and test of the module that uses clusters through Redis
 # clients that others wrote. Their results are never cached: Go does not see that they

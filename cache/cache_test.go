@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/cache"
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 func TestValuesAreStoredAsTheirCodecSays(t *testing.T) {

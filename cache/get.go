@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ringraft/ringraft/internal/cacheaside"
+	"github.com/ringraft/ringraft/client/cacheaside"
 )
 
 // Get returns the value of a key. On a miss, it calls load and stores the result, or it waits for the load of another caller. The error

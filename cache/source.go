@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ringraft/ringraft/internal/cacheaside"
+	"github.com/ringraft/ringraft/client/cacheaside"
 )
 
 // This file turns the loaders of callers into sources of stored bytes.

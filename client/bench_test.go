@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // BenchmarkCalls measures the client's part of a call: the node answers at once.

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/transport"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // LoadCerts returns the [Config].TLS for the certificates in a directory, as `ringraft cert user` makes them. ca.crt

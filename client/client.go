@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/backoff"
-	"github.com/ringraft/ringraft/internal/cacheaside"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/client/cacheaside"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/backoff"
 	"github.com/ringraft/ringraft/transport"
 	"github.com/ringraft/ringraft/transport/caller"
 )

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/caller"
 )

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 

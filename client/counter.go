@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Counter is a number that many callers change at the same time, such as likes, page views, or the tickets that are sold. Make it with

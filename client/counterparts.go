@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // A counter in parts has a record for each. Each part has its share of the bounds, and together these are the bounds of the counter. So the counter

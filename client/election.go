@@ -6,7 +6,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Campaign waits until candidate leads an election, and returns its term of office. The token of a term is higher

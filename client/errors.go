@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/sealed"
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/sealed"
 )
 
 func TestTheCauseOfAContextIsNoOutcome(t *testing.T) {

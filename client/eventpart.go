@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // eventPart is what a consumer has taken of an outbox: the events of a slot. No other consumer of the group gets them before the lease

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/short"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestCallsUnderWayTakeNoGoroutines, in the client or in its node, but those of their callers.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Value is the value of a key, with its version and time to live.

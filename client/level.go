@@ -5,8 +5,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/readlevel"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/readlevel"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 

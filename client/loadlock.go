@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/cacheaside"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/client/cacheaside"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // A cluster below the feature level LoadLeases has no load leases. There, GetOrLoad takes a lock, which does not notice the delete of an

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // queued is a place in the queue for a lock.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/origin"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/net/origin"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // LockAll takes several locks, all or none. If all are free, that is one step. Otherwise it waits for one after the

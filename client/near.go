@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/cacheaside"
+	"github.com/ringraft/ringraft/client/cacheaside"
 )
 
 // Near caches values in this process, and watches the cluster for changes. So most reads send no request. Make it with

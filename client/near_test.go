@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
+	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/server"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Op is an operation on one key, for a [Txn]. Make it with one of the functions whose names end

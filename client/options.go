@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // ReadOption is an option of a read.

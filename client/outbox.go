@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Outbox is a list of events that are written together with the changes that they describe: see [EmitOp]. Each group

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // OutboxStatus is how many events an outbox has, and the backlog of each consumer group.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TrimOptions say which handled events [Outbox.Trim] leaves.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ringraft/ringraft/internal/sealed"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/sealed"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 

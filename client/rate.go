@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Rate is how much a rate limit allows: Units in each Per, and at most Burst at once. Burst 0 is as many as Units. A

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/caller"
 )

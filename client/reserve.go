@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Reservation holds a seat, or units of a stock, for a limited time. It expires unless it is confirmed. It is a lock

@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/census"
+	"github.com/ringraft/ringraft/internal/data/rulematch"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/internal/rulematch"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/placement/census"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"iter"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 

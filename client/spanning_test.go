@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/proxy"
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/proxy"
+	"github.com/ringraft/ringraft/integration/testkit/testhash"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 )
 

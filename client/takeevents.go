@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compat"
-	"github.com/ringraft/ringraft/internal/sealed"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/sealed"
 )
 
 // EventBatch is events of an outbox that a consumer has taken.

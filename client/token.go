@@ -3,8 +3,8 @@ package client
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/internal/sealed"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/sealed"
 )
 
 // TokenPrefix is the beginning of every session token.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 

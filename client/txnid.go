@@ -5,8 +5,8 @@ import (
 	"encoding/hex"
 	"fmt"
 
-	"github.com/ringraft/ringraft/internal/clusterid"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterid"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 

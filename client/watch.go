@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/changefeed"
-	"github.com/ringraft/ringraft/internal/sealed"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/changefeed"
+	"github.com/ringraft/ringraft/internal/op/sealed"
 )
 
 // ErrGone means that the cluster no longer has all events after a cursor. Read the keys again, and watch from now on. It

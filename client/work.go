@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compat"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
 )
 
 // Work is a request that must be handled once. The cluster keeps an idempotency record for it. Make it with

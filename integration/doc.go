@@ -1,3 +1,3 @@
 // Package integration has the tests of whole clusters, in one folder for each subject. docs/internals/testing.md lists them, and
-// internal/testkit has their harnesses.
+// integration/testkit has their harnesses.
 package integration

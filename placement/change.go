@@ -3,7 +3,7 @@ package placement
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/op/compat"
 )
 
 // The changes below return the map itself, at its epoch, if nothing would differ.

@@ -3,7 +3,7 @@ package placement
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Check refuses a map that contradicts itself or is out of bounds. The error names the first

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // roleNode reads "n1" or "n1/zone". Names that begin with w are witnesses. The others have room for 1000 MiB.

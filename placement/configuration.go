@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/ringraft/ringraft/internal/compat"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
 )
 
 // ReplicasSetting is the name of the setting for [Map.Copies].

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/recency"
+	"github.com/ringraft/ringraft/internal/data/recency"
 )
 
 // This file plans how the parts of a split group divide its memory and its quotas, see shares.go. Each part gets what it holds, and some

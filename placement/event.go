@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
 )
 

@@ -1,6 +1,6 @@
 package placement
 
-import "github.com/ringraft/ringraft/internal/recency"
+import "github.com/ringraft/ringraft/internal/data/recency"
 
 // This file divides the free memory of one node, or the free part of one quota, among the groups that need more than their shares.
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/scenario"
+	"github.com/ringraft/ringraft/integration/testkit/scenario"
 	"github.com/ringraft/ringraft/placement"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -7,7 +7,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op/compat"
 )
 
 const (

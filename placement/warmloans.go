@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/recency"
+	"github.com/ringraft/ringraft/internal/data/recency"
 )
 
 // This file lets the groups with the oldest keys give way in a full pool. One LRU list over all groups would keep the most recently used

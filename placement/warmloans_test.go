@@ -3,7 +3,7 @@ package placement
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/recency"
+	"github.com/ringraft/ringraft/internal/data/recency"
 )
 
 // describer says when the bytes of a group were used. Times go up to 1000.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Attempt is a job that a worker has claimed. [Queue.Work] gives it to the handler, and [Queue.Claim] to those who do without.

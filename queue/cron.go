@@ -7,8 +7,8 @@ import (
 
 	cron "github.com/netresearch/go-cron"
 
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // joint sends what many goroutines ask at the same time in few requests. A job alone costs the nodes three times as much as one of 32.

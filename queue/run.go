@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/data/collection"
 )
 
 // Handler does a job. If it returns nil, the job is done. After an error another attempt follows, unless the error is a [Fatal] one.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Schedule pushes a job again and again, at the times of a cron expression such as "0 3 * * *" or "@every 10m". Times are in UTC, unless the

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/testhash"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/queue"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Find returns the job with an ID. found is false if there is none.

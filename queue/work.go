@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/backoff"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/backoff"
 )
 
 // Options are those of a worker. The zero value works.

@@ -1,11 +1,11 @@
 package raftfsm
 
 import (
-	"github.com/ringraft/ringraft/internal/compat"
-	"github.com/ringraft/ringraft/internal/compat/ability"
-	"github.com/ringraft/ringraft/internal/fieldindex"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/compat/ability"
+	"github.com/ringraft/ringraft/internal/op/fieldindex"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/op"
 )
 
 // Package op asks for these interfaces at run time. Here the compiler checks that no method is missing.

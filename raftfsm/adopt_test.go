@@ -3,7 +3,7 @@ package raftfsm
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestAWrongGuardFromABackupDoesNotHaltTheGroup: a backup may have records that no node has written.

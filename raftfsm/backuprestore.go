@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 	"github.com/ringraft/ringraft/raftfsm/internal/flushmark"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"

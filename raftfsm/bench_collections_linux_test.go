@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // BenchmarkCollections applies entries of 64 commands on one large collection, as redis-benchmark sends them. In a command, # is a random

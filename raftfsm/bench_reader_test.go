@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // BenchmarkApplyBesideReader applies entries of 4,096 sets of existing keys while keys are

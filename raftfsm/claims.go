@@ -1,7 +1,7 @@
 package raftfsm
 
 import (
-	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/internal/memory/sizing"
 )
 
 // This file tells a node about quotas before it proposes a write. Nothing here changes the state.

@@ -1,9 +1,9 @@
 package raftfsm
 
 import (
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // command describes the command that is being applied. It is in no snapshot and no digest.

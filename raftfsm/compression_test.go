@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/compressed"
-	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
-	"github.com/ringraft/ringraft/internal/testkit/samples"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
+	"github.com/ringraft/ringraft/integration/testkit/samples"
+	"github.com/ringraft/ringraft/internal/data/compressed"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 func storeDictionary(d *compressed.Dictionary) op.Write {

@@ -1,10 +1,10 @@
 package raftfsm
 
 import (
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // This file counts the keys of each database, see docs/decisions/0089-executor.md. The counts follow from the records, so neither

@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // deliveries are the records of elements on their way to clients, see [op.Pop], by their keys. The values are when they are due. It is made

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/internal/data/compressed"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // A missing dictionary would be lost data. Two rules prevent that, both within the log:

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 func TestAnEditThatDoesNotFitChangesNothing(t *testing.T) {

@@ -1,8 +1,8 @@
 package raftfsm
 
 import (
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // applyEventNames adds an op.EventNames to the feed. It first removes an expired or flushed record at their key, so that the event of its

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestEventNamesSpareACollectionThatExpiresWhileItIsPrepared. The part changes one of its pages, and takes its deadline away.

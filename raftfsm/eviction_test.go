@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestWhatIsReadOnceDisplacesNothingElse, if the setting says so: neither on the replica that had the entries, nor on one that

@@ -3,7 +3,7 @@ package raftfsm
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/rule"
 )
 

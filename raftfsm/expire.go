@@ -1,8 +1,8 @@
 package raftfsm
 
 import (
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // This file removes what has ended: expired and flushed records, sessions, and decided transactions.

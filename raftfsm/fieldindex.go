@@ -1,9 +1,9 @@
 package raftfsm
 
 import (
-	"github.com/ringraft/ringraft/internal/fieldindex"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/fieldindex"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 func fieldsMayExpire(it *lru.Item) bool {

@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/flushmark"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )

@@ -3,8 +3,8 @@ package raftfsm
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/op"
 )
 
 // A replica remembers the last flushes that it has applied, for the archive. That is no part of the group's state.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // raiseVersions lets all later versions be higher than those that the group may have forgotten, and returns their floor. now is in ms

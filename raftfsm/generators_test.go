@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 var someKeys = []string{"a", "b", "c", "d", "e", "f", "{s}a", "{s}b", "{s}c", "{s}d", "{u}a", "{u}b", "long" + strings.Repeat("g", 60)}

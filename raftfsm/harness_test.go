@@ -13,11 +13,11 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 
-	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 	"github.com/ringraft/ringraft/raftfsm/internal/snapfile"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestChildHasWhatItsParentHad: a child begins with a copy, gets the parent's entries, some of them twice, and has the same

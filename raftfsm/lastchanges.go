@@ -3,8 +3,8 @@ package raftfsm
 import (
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // changeCells is the size of lastChanges. After a hundred changes, one of 400 other keys seems changed too.

@@ -4,10 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/prefixlock"
+	"github.com/ringraft/ringraft/internal/data/prefixlock"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // This file ends the load leases of keys that are written or deleted. Expiry and eviction end none: they say nothing of the source of a

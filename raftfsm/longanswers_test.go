@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/integration/testkit/allocs"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
-	"github.com/ringraft/ringraft/internal/testkit/allocs"
-	"github.com/ringraft/ringraft/op"
 )
 
 // commandOf returns the operation of a line with a name, a key and arguments.

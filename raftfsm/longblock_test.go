@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/allocs"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/allocs"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 func TestLongBlocksAreWrittenAndReadInParts(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
-	"github.com/ringraft/ringraft/op"
 )
 
 // looked is the answers to lookups.

@@ -9,8 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/op"
 )
 
 func (m *model) Flush(o op.Flush) bool {

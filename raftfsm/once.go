@@ -1,8 +1,8 @@
 package raftfsm
 
 import (
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestATrimRemovesOnlyWhatAllGroupsHaveHandled compares one part of an outbox with a list of its events.

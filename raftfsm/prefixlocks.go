@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/prefixlock"
+	"github.com/ringraft/ringraft/internal/data/prefixlock"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/prefixlock"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/prefixlock"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 func lockOf(id uint64, prefix string) op.LockPrefixes {

@@ -11,8 +11,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // modelQueue is a queue in plain Go: a list of jobs, which is searched for everything.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/recency"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/recency"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // FuzzReplace stores any bytes as the image of a key that has a stream. The replica goes on, and its digest stays right.

@@ -3,7 +3,7 @@ package raftfsm
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // A group that is reset knows nothing of its old state, while clients still have its versions, cursors and sessions. So each kind of

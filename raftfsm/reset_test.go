@@ -3,7 +3,7 @@ package raftfsm
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 const resetAt = 1_800_000_000_000

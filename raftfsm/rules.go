@@ -5,10 +5,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringraft/ringraft/internal/rulematch"
+	"github.com/ringraft/ringraft/internal/data/rulematch"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/eviction"
 )
 

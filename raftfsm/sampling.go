@@ -3,10 +3,10 @@ package raftfsm
 import (
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringraft/ringraft/internal/forecast"
+	"github.com/ringraft/ringraft/internal/data/forecast"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // This file reports the accesses to sampled keys to package forecast. It only reads the state.

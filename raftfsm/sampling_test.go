@@ -6,8 +6,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringraft/ringraft/internal/forecast"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/forecast"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 func TestSamplerSeesEachAccessAndChangesNoDigest(t *testing.T) {

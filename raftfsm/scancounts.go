@@ -1,8 +1,8 @@
 package raftfsm
 
 import (
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/op"
 )
 
 // Records are counted by slot. So a scan of a small database, or of the records of the fronts, reads only the slots that have some.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/testkit/scenario"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/scenario"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestStateScenarios runs testdata/scenarios: entries go in, results come out. A command is one

@@ -3,10 +3,10 @@ package raftfsm
 import (
 	"bytes"
 
-	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // The events that depend on the state. The first letter is the class.

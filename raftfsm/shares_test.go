@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // clientLock is what SET NX PX of a Redis client comes to.

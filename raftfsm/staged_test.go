@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestAStagedTransactionIsAppliedWholeOrNotAtAll, also from pieces in a snapshot. No piece stays.

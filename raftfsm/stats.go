@@ -4,9 +4,9 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/ringraft/ringraft/internal/memory/sizing"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/internal/sizing"
-	"github.com/ringraft/ringraft/op"
 )
 
 // Stats are the sizes and counts of a state machine.

@@ -3,8 +3,8 @@ package raftfsm
 import (
 	"bytes"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // When a collection goes, a tombstone stays as long as it has pages. Its deadline is long past, so whatever removes

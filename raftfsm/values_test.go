@@ -6,9 +6,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // answersOf makes answers of all kinds that hold the value of {s}a, whose slot has other

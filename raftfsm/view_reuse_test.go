@@ -6,8 +6,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
-	"github.com/ringraft/ringraft/op"
 )
 
 // An inline collection stores a number in binary, and a read makes its text in the workspace. With the build tag poison, the second read

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Record is an element of the other list.

@@ -3,7 +3,7 @@ package reconcile
 import (
 	"encoding/json"
 
-	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/text/document"
 )
 
 // jsonDifference is a Difference in JSON. Bytes that are no text are in base64.

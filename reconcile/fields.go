@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/textfile"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/text/textfile"
 )
 
 // Value returns what the list should have as the value of a record: the fields to compare. It is for [Comparison].

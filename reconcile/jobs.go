@@ -7,9 +7,9 @@ import (
 	"encoding/json"
 	"iter"
 
-	"github.com/ringraft/ringraft/collection"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/queue"
 )
 

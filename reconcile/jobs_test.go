@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/reconcile"
 )

@@ -13,8 +13,8 @@ import (
 	"os"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
-	"github.com/ringraft/ringraft/op"
 )
 
 // sorter sorts records by slot, and within a slot by key. Records with the same key keep their order. What does not fit into the memory

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/proxy"
+	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/saga"
 )

@@ -7,7 +7,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/proxy"
+	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/server"
 )
 

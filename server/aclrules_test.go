@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
 )

@@ -1,8 +1,8 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/internal/transfer/archivehealth"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/archivehealth"
 )
 
 // The metrics of the archive. A node without one reports none of them, so their alerts stay silent.

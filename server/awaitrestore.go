@@ -9,11 +9,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/startup"
-	"github.com/ringraft/ringraft/internal/transfer/archive"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/server/startup"
+	"github.com/ringraft/ringraft/server/transfer/archive"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport"
 )

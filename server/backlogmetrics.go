@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/backlog"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/server/internal/backlog"
 )
 
 // The metrics of queues, outboxes and sagas. A node reports the groups that it leads, so a sum over all nodes counts everything once.

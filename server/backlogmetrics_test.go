@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/sys/backoff"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/saga"
 )

@@ -3,10 +3,10 @@ package server
 import (
 	"errors"
 
-	"github.com/ringraft/ringraft/internal/replaced"
-	"github.com/ringraft/ringraft/internal/sizing"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/memory/sizing"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/placement/replaced"
 )
 
 // This file has what a node needs for [Config.Cache], beside the settings of its first map.

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/testkit/issuer"
+	"github.com/ringraft/ringraft/integration/testkit/issuer"
 	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // start starts a node with these certificates, which is a cluster by itself.

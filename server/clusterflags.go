@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/login"
-	"github.com/ringraft/ringraft/internal/replaced"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/auth/login"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/placement/replaced"
 )
 
 // Some flags of a node concern the whole cluster, where an operator may have changed the value since. So:

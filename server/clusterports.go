@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/ringraft/ringraft/internal/redis/portrange"
+	"github.com/ringraft/ringraft/placement/portrange"
 )
 
 // This file has the range of ports for Redis Cluster clients.

@@ -4,7 +4,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 

@@ -1,8 +1,8 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/text/document"
 )
 
 // dashboardKeys has the names of keys, which can be secrets. So they are not in dashboardState, which every user gets.

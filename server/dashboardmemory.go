@@ -1,7 +1,7 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 )

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	api "github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/testkit/issuer"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/issuer"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // summary returns the first line of the status.

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/census"
-	"github.com/ringraft/ringraft/internal/forecast"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/forecast"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/placement/census"
 	"github.com/ringraft/ringraft/rule"
 )
 

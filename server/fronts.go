@@ -6,14 +6,14 @@ import (
 	"net"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/server/internal/admin"
+	"github.com/ringraft/ringraft/server/internal/httpapi"
+	"github.com/ringraft/ringraft/server/internal/web"
+	"github.com/ringraft/ringraft/server/resp"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport"
-	"github.com/ringraft/ringraft/transport/admin"
-	"github.com/ringraft/ringraft/transport/httpapi"
-	"github.com/ringraft/ringraft/transport/resp"
-	"github.com/ringraft/ringraft/transport/web"
 )
 
 // front serves one kind of client on its own port.

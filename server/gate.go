@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/server/startup"
 	"github.com/ringraft/ringraft/shard"
 )
 

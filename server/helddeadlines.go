@@ -1,9 +1,9 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/loadhistory"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/server/internal/loadhistory"
 )
 
 // recordLoad samples the cluster until the node ends. So a dashboard shows the last hour when it is opened, also of nodes that have died.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
 )

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/clusterid"
+	"github.com/ringraft/ringraft/internal/op/clusterid"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"

@@ -12,11 +12,11 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/replaced"
-	"github.com/ringraft/ringraft/internal/testkit/short"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/placement/replaced"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 

@@ -3,10 +3,10 @@ package server
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/compat"
-	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/transport/resp"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/server/resp"
 )
 
 // This file has a node's choice of protected mode. access.Directory.Admit applies it at every port.

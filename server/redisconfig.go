@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/ringraft/ringraft/access"
+	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"

@@ -5,7 +5,7 @@ import (
 	"net"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/net/stream"
 )
 
 // This file opens the listeners of the Redis and Sentinel fronts. Unlike other fronts, they have their own TLS, and Redis may have

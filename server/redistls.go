@@ -4,8 +4,8 @@ import (
 	"crypto/tls"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // This file checks and opens the TLS of the Redis and Sentinel ports. See docs/reference/security.md.

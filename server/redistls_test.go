@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/testkit/issuer"
+	"github.com/ringraft/ringraft/integration/testkit/issuer"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // writeCompanyCertificate writes a self-signed certificate with its key, and returns a client that trusts it and shows it.

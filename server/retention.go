@@ -1,10 +1,10 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/backlog"
-	"github.com/ringraft/ringraft/internal/retention"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/server/internal/backlog"
+	"github.com/ringraft/ringraft/server/internal/retention"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/testkit/issuer"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/issuer"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // TestRevokedCertificateEndsItsConnections at once, on every port for clients, under load. Calls of others do not fail.

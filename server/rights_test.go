@@ -15,9 +15,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/testkit/samples"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/samples"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
 )
@@ -87,7 +87,7 @@ func TestEveryFrontAsksWhoMay(t *testing.T) {
 	}
 }
 
-// tryNative compares what the server of the native protocol refuses with op/testdata/rights.txt, or rather with what has written it.
+// tryNative compares what the server of the native protocol refuses with internal/op/testdata/rights.txt, or rather with what has written it.
 func (g *guarded) tryNative(accounts []access.Account) {
 	d := access.NewDirectory()
 	d.Set(accounts)

@@ -10,8 +10,8 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
 

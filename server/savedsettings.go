@@ -7,7 +7,7 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/redis/portrange"
+	"github.com/ringraft/ringraft/placement/portrange"
 	"github.com/ringraft/ringraft/shard/storage"
 )
 

@@ -1,6 +1,6 @@
 package server
 
-import "github.com/ringraft/ringraft/op"
+import "github.com/ringraft/ringraft/internal/op"
 
 // compatibleSlots is the value of Config.Slots that locks out neither old Go clients nor an existing cluster.
 const compatibleSlots = "compatible"

@@ -5,14 +5,14 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/redis/redisconf"
-	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/server/redisconf"
+	"github.com/ringraft/ringraft/server/resp"
+	"github.com/ringraft/ringraft/server/startup"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport"
 	"github.com/ringraft/ringraft/transport/caller"
-	"github.com/ringraft/ringraft/transport/resp"
 )
 
 // This file runs the steps of a startup.Plan. They use two private fronts, while a gate holds back the clients.

@@ -6,14 +6,14 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/reqlog"
-	"github.com/ringraft/ringraft/internal/usage"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/net/reqlog"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/usage"
+	"github.com/ringraft/ringraft/internal/text/document"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // shownSlow is how many of the last slow requests a node tells of, and how many the dashboard shows.

@@ -14,13 +14,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/testkit/issuer"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/issuer"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
+	"github.com/ringraft/ringraft/transport/certs"
 	"github.com/ringraft/ringraft/transport/peer"
 )
 

@@ -12,13 +12,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/testkit/issuer"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/issuer"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // securedCluster has the users ops, an administrator, and shop, who may use keys and locks that start with "shop:", and scan, and more. It

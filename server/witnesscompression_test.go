@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/server"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/replaced"
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/placement/replaced"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // This file keeps a node's old flags and its saved map from undoing later changes of the cluster.

@@ -3,8 +3,8 @@ package shard
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/internal/origin"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/net/origin"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/group"

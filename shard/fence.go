@@ -3,8 +3,8 @@ package shard
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // maxFenceChecks is how many requests may wait for checkFence at the same time.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/shard/internal/audit"
 	"github.com/ringraft/ringraft/shard/internal/backup"
 	"github.com/ringraft/ringraft/shard/internal/formation"

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/storage"

@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/claim"
-	"github.com/ringraft/ringraft/internal/rulematch"
-	"github.com/ringraft/ringraft/internal/sizing"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/rulematch"
+	"github.com/ringraft/ringraft/internal/memory/claim"
+	"github.com/ringraft/ringraft/internal/memory/sizing"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 )

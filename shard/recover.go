@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/hosting"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/metagroup"

@@ -3,7 +3,7 @@ package shard
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/internal/login"
+	"github.com/ringraft/ringraft/internal/auth/login"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
 

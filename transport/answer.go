@@ -3,11 +3,11 @@ package transport
 import (
 	"time"
 
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/origin"
-	"github.com/ringraft/ringraft/internal/reqlog"
-	"github.com/ringraft/ringraft/internal/usage"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/net/origin"
+	"github.com/ringraft/ringraft/internal/net/reqlog"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/usage"
 )
 
 // answersPerBlock is how many answers are allocated together. They are never reused. So if a

@@ -3,8 +3,8 @@ package transport
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 func TestAGoodbyeTellsOfAnAnswerThatWasDropped(t *testing.T) {

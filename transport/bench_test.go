@@ -6,11 +6,11 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/reqlog"
-	"github.com/ringraft/ringraft/internal/testkit/onenode"
-	"github.com/ringraft/ringraft/internal/usage"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/onenode"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/net/reqlog"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/usage"
 )
 
 // Goroutines call through four connections a server in the same process that

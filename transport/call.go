@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // call is one Do in progress. It is in the queue, or among the sent calls, or in neither. Conn.mu

@@ -6,9 +6,9 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // asClient refuses operations that only nodes may send, or that the user may not do. It notes the owner of a new session.

@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/defaults"
-	"github.com/ringraft/ringraft/op"
 )
 
 // burstBytes ends a burst of the client: after so many bytes, no further request is added.

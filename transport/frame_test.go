@@ -9,8 +9,8 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
 	"pgregory.net/rapid"
 )
 

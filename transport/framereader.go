@@ -1,8 +1,8 @@
 package transport
 
 import (
-	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // frameReader reads frames from a stream. One read gets all frames that have arrived. The body of a

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // scriptedConn gives a fixed stream and takes what is written.

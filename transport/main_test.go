@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
 	"go.uber.org/goleak"
 )
 

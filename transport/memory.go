@@ -3,10 +3,10 @@ package transport
 import (
 	"errors"
 
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/claim"
-	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/memory/claim"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 const (

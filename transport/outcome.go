@@ -3,7 +3,7 @@ package transport
 import (
 	"fmt"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // changes reports whether an operation may leave something changed behind it.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // patrolPause is the least time between two looks for calls that are overdue.

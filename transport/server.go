@@ -7,14 +7,14 @@ import (
 	"net"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/helddeadline"
-	"github.com/ringraft/ringraft/internal/reqlog"
-	"github.com/ringraft/ringraft/internal/stream"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/net/reqlog"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/helddeadline"
 	"github.com/ringraft/ringraft/internal/sys/defaults"
-	"github.com/ringraft/ringraft/internal/usage"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/sys/usage"
 )
 
 // Handler answers requests. It may also be an [op.Looker].

@@ -10,14 +10,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/origin"
-	"github.com/ringraft/ringraft/internal/reqlog"
-	"github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/internal/usage"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/net/origin"
+	"github.com/ringraft/ringraft/internal/net/reqlog"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/usage"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // unsentFactor times MaxUnsent is the bound on unsent replies that also holds for

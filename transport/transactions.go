@@ -3,10 +3,10 @@ package transport
 import (
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/claim"
-	"github.com/ringraft/ringraft/internal/commitmemory"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/memory/claim"
+	"github.com/ringraft/ringraft/internal/memory/commitmemory"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // reserveTransaction charges what a large transaction takes beside its frame, and returns how many bytes that is. For other requests it

@@ -16,8 +16,8 @@ import (
 
 // surfaceFolders have the routes, and the types that become JSON for users.
 var surfaceFolders = []string{
-	"access", "bench", "cmd/ringraft", "internal/document", "internal/transfer/recordfile", "internal/relay", "internal/reqlog", "op", "placement", "reconcile",
-	"saga", "server", "transport/admin", "transport/httpapi", "transport/web",
+	"cmd/ringraft", "internal/auth/access", "internal/net/reqlog", "internal/op", "internal/text/document", "placement", "reconcile", "saga",
+	"server", "server/internal/admin", "server/internal/httpapi", "server/internal/web",
 }
 
 var (

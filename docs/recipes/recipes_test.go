@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/proxy"
+	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/server"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	launcher "github.com/ringraft/ringraft/internal/testkit/cluster"
+	launcher "github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 // patience limits every wait for something that must happen. A test that passes never waits it out.

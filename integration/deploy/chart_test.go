@@ -22,10 +22,10 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 var chartFlag = flag.String("chart", "", "what helm template has made of the chart: `FILE`")

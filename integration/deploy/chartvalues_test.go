@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/server"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/fakes3"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/fakes3"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/saga"
 )

@@ -19,11 +19,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
-	"github.com/ringraft/ringraft/internal/testkit/fakes3"
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/short"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/fakes3"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 func TestCommandsInDocuments(t *testing.T) {

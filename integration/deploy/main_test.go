@@ -3,7 +3,7 @@ package deploy
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 func TestMain(m *testing.M) { suite.Main(m) }

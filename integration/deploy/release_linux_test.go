@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 	"github.com/ringraft/ringraft/server"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 var image = flag.String("image", "", "archive of the image to test, from the repository's root; needs -exec rig/run.sh")

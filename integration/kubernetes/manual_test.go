@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/fakes3"
+	"github.com/ringraft/ringraft/integration/testkit/fakes3"
 )
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 const release130 = "e0f8e567"

@@ -11,8 +11,8 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/short"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 )
 

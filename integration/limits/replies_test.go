@@ -5,7 +5,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/short"
 )
 
 // TestLargeRepliesKeepTheirPlace: a reply that fits into no message between nodes still shows the commands before it, and none after it.

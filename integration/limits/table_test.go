@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/short"
 )
 
 var everywhere = flag.Bool("everywhere", false, "run every probe in each form at each kind of node; takes minutes and gigabytes")

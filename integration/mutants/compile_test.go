@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/short"
 )
 
 // TestEveryFaultCompiles: a fault's text can still match after the code around it has changed, and leave a variable unused.

@@ -77,7 +77,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "guestrights", what: "A blocked client pops with the rights of the pusher.",
-		edits: []edit{{"user := p.session.User()\n\tif g.request", "user := access.System\n\tif g.request"}, {"// Guest is a blocked command", "import \"github.com/ringraft/ringraft/access\"\n// Guest is a blocked command"}},
+		edits: []edit{{"user := p.session.User()\n\tif g.request", "user := access.System\n\tif g.request"}, {"// Guest is a blocked command", "import \"github.com/ringraft/ringraft/internal/auth/access\"\n// Guest is a blocked command"}},
 		nets:  []net{{"TestABlockedClientThatHasLostItsRightGetsNothing"}},
 	},
 	{

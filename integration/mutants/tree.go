@@ -59,7 +59,7 @@ func (t tree) add(root, path string) error {
 			name := string(found[1])
 			t.tests[name] = append(t.tests[name], "./"+filepath.ToSlash(folder))
 		}
-	case !strings.HasPrefix(folder, "integration") && !strings.HasPrefix(folder, "internal/testkit"):
+	case !strings.HasPrefix(folder, "integration"):
 		t.product[path] = string(text)
 	}
 	return nil

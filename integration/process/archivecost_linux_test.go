@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 )
 
 var archiveCostFlag = flag.Bool("archive-cost", false, "measure what an archive costs, and how long an undo takes")

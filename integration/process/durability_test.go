@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/short"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/internal/testkit/workload"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/placement"
 )
 

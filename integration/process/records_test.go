@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/placement"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 // TestOneNodeGoesOnAfterTheOthersAreLost, and not before. A second recovery changes nothing.

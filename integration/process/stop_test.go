@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestNodeStopsWhoeverHoldsOn stops the last node that runs, to which nothing can be

@@ -23,10 +23,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/short"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 // The deployments run with their usual ports, in network namespaces that the test has made.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 )
 
 // TestThreadsOfANodeLetTheKernelWakeThemLate: all of them, as the process has executed

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/testkit/issuer"
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/short"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/issuer"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // startSecuredCluster is livecluster.Start with certificates. issue makes another one for a node, in a new directory.

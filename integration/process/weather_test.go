@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 )
 
 // weather is what a proxy does to answers.

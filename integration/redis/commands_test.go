@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
 )
 
 // isWait reports whether a command is in @blocking only in Redis. Users of earlier releases with -@blocking must keep it.
@@ -23,7 +23,7 @@ func TestRedisCommandsExistOrAreListedAsMissing(t *testing.T) {
 	for _, name := range all {
 		// A rule can name the commands that exist, and those of the list. The last word fails, so no user is made.
 		if got := ours.Must(t, "ACL", "SETUSER", "u", "-"+name, "stop"); !strings.Contains(got, "'stop'") {
-			t.Errorf("%s: add it to the missing commands in docs/reference/redis-commands.md and transport/resp/internal/admin/missing.go: %q", name, got)
+			t.Errorf("%s: add it to the missing commands in docs/reference/redis-commands.md and server/resp/internal/admin/missing.go: %q", name, got)
 		}
 	}
 	served := append(names(ours, "ACL", "CAT", "fast"), names(ours, "ACL", "CAT", "slow")...)

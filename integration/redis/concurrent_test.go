@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/redis"
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
 )
 
 // In these commands, # stands for a number that belongs to one connection. The keys "one…" have a single element, so chance has no choice.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
 )
 
 // Random programs for random_test.go. A program depends only on its seed, and on no reply. So any part of it can be run again.

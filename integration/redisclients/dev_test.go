@@ -15,7 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 // patience bounds every wait for something that must happen. A test that passes never

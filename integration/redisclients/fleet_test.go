@@ -12,7 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 // A fleet is a cluster as docs/production.md sets it up: each node is a ringraft server with TLS, a password and a Sentinel.

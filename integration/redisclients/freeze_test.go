@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 func TestAThawedNodeRunsNoAbandonedWrite(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 var realServer = flag.String("redis", "", "the `redis-server` or valkey-server from which the tests of migrations move; default: Debian's")

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 var importMB = flag.Int("import-mb", 0, "run TestMigrateImportSpeed with a dump of about this `size`")

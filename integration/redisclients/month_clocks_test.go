@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 // A test must not set the machine's clock. So the month's program adds the duration in the file ID.skew to its system clock.
@@ -29,13 +29,13 @@ func (c *Clock) skewedNow() time.Time {
 
 func buildWithSkewedClocks(t *testing.T) (path string) {
 	const systemClock = "useSystemClock(time.Now)"
-	clock := string(readFile(t, "../../internal/clustertime/clock.go"))
+	clock := string(readFile(t, "../../shard/clustertime/clock.go"))
 	if !strings.Contains(clock, systemClock) {
 		t.Fatalf("clock.go lacks %s", systemClock)
 	}
 	return cluster.ProgramWith(t, map[string]string{
-		"internal/clustertime/clock.go":  strings.Replace(clock, systemClock, "useSystemClock(c.skewedNow)", 1),
-		"internal/clustertime/skewed.go": skewedClock,
+		"shard/clustertime/clock.go":  strings.Replace(clock, systemClock, "useSystemClock(c.skewedNow)", 1),
+		"shard/clustertime/skewed.go": skewedClock,
 	})
 }
 

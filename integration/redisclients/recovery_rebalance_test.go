@@ -3,7 +3,7 @@ package redisclients
 import (
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 // slowestScan is longer than the period in which any client reloads its slot table.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 // A writer knows only the Sentinels, and has the options of docs/clients.md. It pushes 0, 1, 2… to the lists NAME:0 to NAME:7 in turn, which

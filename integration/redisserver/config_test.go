@@ -12,8 +12,8 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/ringraft/ringraft/internal/redis/redisconf"
-	"github.com/ringraft/ringraft/internal/testkit/oracle"
+	"github.com/ringraft/ringraft/integration/testkit/oracle"
+	"github.com/ringraft/ringraft/server/redisconf"
 )
 
 func TestTwoInstancesHaveTheirOwnSettings(t *testing.T) {

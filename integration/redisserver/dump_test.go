@@ -12,7 +12,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/ringraft/ringraft/internal/testkit/oracle"
+	"github.com/ringraft/ringraft/integration/testkit/oracle"
 )
 
 // inRedis runs lines, as expect does, in a Redis that has loaded a copy of the site's dump.

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/oracle"
-	"github.com/ringraft/ringraft/internal/testkit/redis"
+	"github.com/ringraft/ringraft/integration/testkit/oracle"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
 )
 
 func appendOnlyFile(commands ...string) string {

@@ -14,9 +14,9 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/server/transfer"
 )
 
 // This file sends keys through every way out of a cluster and into one.

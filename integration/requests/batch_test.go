@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // batch is the items that go through a workflow together. They are numbered from 0.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/redis"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 // command is the name of a Redis command, and its arguments.

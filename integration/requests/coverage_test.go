@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Each operation of the native protocol, and each path of HTTP, is in one of these lists, or a step of a workflow covers it. So a new

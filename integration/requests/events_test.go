@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // outboxWorkflow has an event for each item. Its key is the item's name.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
+	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 )
 
 // ballastSize is the bytes of each key that fills a cache. These keys are the oldest, so the number of evictions gives their bytes.

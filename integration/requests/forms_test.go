@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/ringraft/ringraft/internal/testkit/redis"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
 )
 
 // form is a way to send commands. Both functions return one reply for each command, or a single error reply for all.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/testkit/redis"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
+	"github.com/ringraft/ringraft/internal/text/document"
 )
 
 func (o operation) writeOptions() []client.WriteOption {

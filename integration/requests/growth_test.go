@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 
 // linearCommands have a case in costs.txt that grows with the data. Redis documents that growth, or the manual lists the exception.
 var linearCommands = sync.OnceValues(func() (names []string, err error) {
-	costs, err := os.ReadFile("../../transport/resp/testdata/costs.txt")
+	costs, err := os.ReadFile("../../server/resp/testdata/costs.txt")
 	for line := range strings.Lines(string(costs)) {
 		class, commands, _ := strings.Cut(line, " ")
 		if class == "reads" || class == "linear" || strings.HasPrefix(class, "log!") {

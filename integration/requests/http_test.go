@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/testkit/redis"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/text/document"
 )
 
 // object is a JSON object in a request.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
+	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 )
 
 // kindNames are the words that stand for keys in samples.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // locksWorkflow has a lock and a rate limit for each item. The item's bytes are written under its lock.

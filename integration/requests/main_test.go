@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 var (

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/testkit/redis"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/text/document"
 )
 
 // verb is the kind of an operation.

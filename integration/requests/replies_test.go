@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/testkit/redis"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
 )
 
 var null = redis.Reply{Text: "$-1\r\n"}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/testkit/redis"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
 )
 
 // datasets returns the keys that the trial needs.

@@ -10,7 +10,7 @@ package requests
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 func seedsPerRound() uint64 { return uint64(suite.OrLong(2, 6)) }

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/testkit/redis"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
 )
 
 // table is a server's reply to COMMAND. Its keys are names in lower case, such as "get" and "xinfo|stream".

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/cluster"
+	"github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 // watchdog does to a process what a container's limit does: it kills it once its anonymous memory exceeds the limit. The kernel keeps

@@ -9,7 +9,7 @@ import (
 )
 
 // notStates have a method Lookup, but no operation runs on them.
-var notStates = []string{"transport/resp/internal/exec.Tx"}
+var notStates = []string{"server/resp/internal/exec.Tx"}
 
 // TestStatesDeclareTheirAbilities: without that declaration, the compiler does not notice a missing method.
 func TestStatesDeclareTheirAbilities(t *testing.T) {
@@ -17,7 +17,7 @@ func TestStatesDeclareTheirAbilities(t *testing.T) {
 	declared := map[string]bool{}
 	var states []string
 	for _, s := range sources(t) {
-		if s.isTest() || s.isTestTool() {
+		if s.isTest() || s.isIntegration() {
 			continue
 		}
 		for n := range ast.Preorder(s.file) {
@@ -34,7 +34,7 @@ func TestStatesDeclareTheirAbilities(t *testing.T) {
 	}
 	for _, name := range states {
 		if !declared[name] && !slices.Contains(notStates, name) {
-			t.Errorf("%s needs a line var _ ability.Reader[…] = …, see internal/compat/ability", name)
+			t.Errorf("%s needs a line var _ ability.Reader[…] = …, see internal/op/compat/ability", name)
 		}
 	}
 }

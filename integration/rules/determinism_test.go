@@ -21,9 +21,9 @@ import (
 // deterministic names the packages whose code runs inside Apply, and what they may
 // not import: clocks, chance, the environment, the network.
 var deterministic = map[string][]string{
-	"lru":     {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"op":      {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm": {"math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"lru":         {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"internal/op": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+	"raftfsm":     {"math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 
 	"internal/redis/datatype":    {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
 	"raftfsm/internal/digest":    {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},

@@ -27,7 +27,7 @@ func TestGlossaryIsShort(t *testing.T) {
 }
 
 // judgeKinds are the files that may branch on the kind of an error: they choose a status code, an exit code or a word for it.
-var judgeKinds = []string{"transport/resp/internal/wire/errors.go", "transport/httpapi/problem.go", "transport/httpapi/watch.go", "cmd/ringraft/internal/console/errors.go"}
+var judgeKinds = []string{"server/resp/internal/wire/errors.go", "server/internal/httpapi/problem.go", "server/internal/httpapi/watch.go", "cmd/ringraft/internal/console/errors.go"}
 
 // TestErrorsAreJudgedByTheirOutcome: all others ask an error what it is, with errors.Is, and whom to ask next. So a new kind of error
 // needs one line in op.
@@ -35,7 +35,7 @@ func TestErrorsAreJudgedByTheirOutcome(t *testing.T) {
 	parallelInRoot(t)
 	judged := 0
 	for _, s := range sources(t) {
-		if s.isTest() || s.folder() == "op" {
+		if s.isTest() || s.folder() == "internal/op" {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {
@@ -74,14 +74,14 @@ func compared(n ast.Node) []ast.Expr {
 
 // meetOperations are the files outside op that may switch over operations: one calls what answers each operation of the cluster,
 // one follows a reservation through the steps of its transaction, one names keyspace events, and one prints.
-var meetOperations = []string{"shard/internal/admin/server.go", "shard/internal/writes/reservations.go", "transport/resp/internal/command/events.go", "cmd/ringraft/internal/keys/resolve.go"}
+var meetOperations = []string{"shard/internal/admin/server.go", "shard/internal/writes/reservations.go", "server/resp/internal/command/events.go", "cmd/ringraft/internal/keys/resolve.go"}
 
 // TestTheTableSaysAllAboutAnOperation: others ask it, with op.Has. So a new operation needs one line in op.
 func TestTheTableSaysAllAboutAnOperation(t *testing.T) {
 	parallelInRoot(t)
 	found := map[string]bool{}
 	for _, s := range sources(t) {
-		if s.isTest() || s.folder() == "op" {
+		if s.isTest() || s.folder() == "internal/op" {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {
@@ -99,7 +99,7 @@ func TestTheTableSaysAllAboutAnOperation(t *testing.T) {
 						continue
 					}
 					if found[s.name] = true; !slices.Contains(meetOperations, s.name) {
-						t.Errorf("%s tells op.%s apart from others: give it a trait in op/table.go, or a method", s.name, kind.Sel.Name)
+						t.Errorf("%s tells op.%s apart from others: give it a trait in internal/op/table.go, or a method", s.name, kind.Sel.Name)
 					}
 				}
 			}

@@ -9,11 +9,10 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 	"testing"
 )
 
-// xxhashMethods are the methods of operations that assume op.XXHash, as all functions in op/xxhash.go do.
+// xxhashMethods are the methods of operations that assume op.XXHash, as all functions in internal/op/xxhash.go do.
 var xxhashMethods = []string{"Slot", "KeyAt", "Awaits"}
 
 // Code that assumes xxhash passes most tests, and loses keys in a cluster with Redis's slots.
@@ -50,13 +49,13 @@ func TestProductUsesTheHashOfItsCluster(t *testing.T) {
 // productFilesWithOperations returns the files of op, and of the product's packages that import it, by folder.
 func productFilesWithOperations(t *testing.T) map[string][]string {
 	names := map[string][]string{}
-	importsOp := map[string]bool{"op": true}
+	importsOp := map[string]bool{"internal/op": true}
 	for _, s := range sources(t) {
-		if s.isTest() || slices.Contains(forTests, s.folder()) || strings.HasPrefix(s.name, "integration/") || strings.HasPrefix(s.name, "internal/released/") {
+		if s.isTest() || s.isIntegration() || s.folder() == clitest {
 			continue
 		}
 		names[s.folder()] = append(names[s.folder()], s.name)
-		if slices.Contains(s.imports(), module+"op") {
+		if slices.Contains(s.imports(), module+"internal/op") {
 			importsOp[s.folder()] = true
 		}
 	}
@@ -66,13 +65,13 @@ func productFilesWithOperations(t *testing.T) map[string][]string {
 
 func checkHashUses(t *testing.T, fset *token.FileSet, file *ast.File, info *types.Info) {
 	name := fset.Position(file.Pos()).Filename
-	if name == "op/xxhash.go" || name == "op/slot.go" {
+	if name == "internal/op/xxhash.go" || name == "internal/op/slot.go" {
 		return
 	}
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncDecl:
-			return path.Dir(name) != "op" || !slices.Contains(xxhashMethods, n.Name.Name)
+			return path.Dir(name) != "internal/op" || !slices.Contains(xxhashMethods, n.Name.Name)
 		case *ast.CompositeLit:
 			if n.Type != nil && types.ExprString(n.Type) == "raftfsm.Config" && !slices.ContainsFunc(n.Elts, setsHash) {
 				t.Errorf("%s: a state machine needs the Hash of its cluster", fset.Position(n.Pos()))
@@ -95,7 +94,7 @@ func assumesXXHash(fset *token.FileSet, f *types.Func) bool {
 	if f.FullName() == module+"transport/caller.ScanRange" {
 		return true
 	}
-	if f.Pkg() == nil || f.Pkg().Path() != module+"op" {
+	if f.Pkg() == nil || f.Pkg().Path() != module+"internal/op" {
 		return false
 	}
 	if path.Base(fset.Position(f.Pos()).Filename) == "xxhash.go" {
@@ -105,5 +104,5 @@ func assumesXXHash(fset *token.FileSet, f *types.Func) bool {
 		return false
 	}
 	receiver := f.Signature().Recv().Type().String()
-	return receiver != module+"op.Hash" && receiver != module+"op.Scan" // the slots of a scan are in its cursor
+	return receiver != module+"internal/op.Hash" && receiver != module+"internal/op.Scan" // the slots of a scan are in its cursor
 }

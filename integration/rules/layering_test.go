@@ -22,11 +22,11 @@ const module = "github.com/ringraft/ringraft/"
 // importsFile lists the packages, and what each may import.
 const importsFile = "integration/rules/testdata/imports.txt"
 
-// forTests are packages that only tests, and the integration folder, may import.
-var forTests = []string{"internal/testkit/allocs", "internal/testkit/cachevalue", "internal/testkit/cluster", "internal/testkit/redis", "internal/testkit/fakes3", "internal/testkit/memstore", "internal/testkit/onenode", "internal/testkit/oracle", "internal/testkit/proxy", "internal/testkit/issuer", "internal/testkit/bubble", "internal/testkit/scenario", "internal/testkit/search", "internal/testkit/short", "internal/testkit/samples", "internal/testkit/testhash", "cmd/ringraft/internal/clitest", "internal/released"}
+// clitest is the command line's part of the test kit.
+const clitest = "cmd/ringraft/internal/clitest"
 
 // harness are the packages that the tests of whole clusters share. The rules treat their files as tests.
-var harness = []string{"internal/testkit/suite", "internal/testkit/simcluster", "internal/testkit/livecluster", "internal/testkit/workload", "internal/testkit/redisload", "internal/testkit/redisconn"}
+var harness = []string{"integration/testkit/suite", "integration/testkit/simcluster", "integration/testkit/livecluster", "integration/testkit/workload", "integration/testkit/redisload", "integration/testkit/redisconn"}
 
 type source struct {
 	name string // path from the module's root
@@ -38,6 +38,8 @@ func (s source) folder() string { return path.Dir(s.name) }
 func (s source) isTest() bool {
 	return strings.HasSuffix(s.name, "_test.go") || slices.Contains(harness, s.folder())
 }
+
+func (s source) isIntegration() bool { return strings.HasPrefix(s.name, "integration/") }
 
 func (s source) imports() []string {
 	var paths []string
@@ -120,7 +122,7 @@ func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
 	parallelInRoot(t)
 	layers := readLayers(t)
 	for _, s := range sources(t) {
-		if strings.HasPrefix(s.folder(), "integration") || s.folder() == "." {
+		if s.isIntegration() || s.folder() == "." {
 			continue
 		}
 		allowed, listed := layers[s.folder()]
@@ -133,7 +135,7 @@ func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
 			if !ok || ours == s.folder() || slices.Contains(allowed, ours) {
 				continue
 			}
-			if s.isTest() && (slices.Contains(forTests, ours) || testMayImport(s.folder(), ours)) {
+			if s.isTest() && testMayImport(s.folder(), ours) {
 				continue
 			}
 			t.Errorf("%s: %s does not let %s import %s", s.name, importsFile, s.folder(), ours)
@@ -142,27 +144,25 @@ func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
 }
 
 // testMayImport lets a package be tested over the network it runs on, and what clients use with a
-// cluster. The command line is the top layer, so its tests may use any package.
+// cluster. The command line is the top layer, so its tests may use any package. All tests may use the test kit.
 func testMayImport(folder, imported string) bool {
-	if strings.HasPrefix(folder, "cmd/ringraft") {
+	if strings.HasPrefix(folder, "cmd/ringraft") || strings.HasPrefix(imported, "integration/") {
 		return true
 	}
 	switch imported {
 	case "transport/peer":
-		return folder == "shard" || folder == "shard/consensus"
-	case "op", "raftfsm":
-		return folder == "shard/consensus"
+		return folder == "shard" || folder == "shard/internal/consensus"
+	case "internal/op", "raftfsm":
+		return folder == "shard/internal/consensus"
 	case "placement":
-		return strings.HasPrefix(folder, "transport/")
-	case "internal/testkit/cachetrace":
-		return folder == "shard/internal/touches"
-	case "internal/certs":
-		return folder == "internal/stream"
+		return strings.HasPrefix(folder, "transport/") || strings.HasPrefix(folder, "server/")
+	case "transport/certs":
+		return folder == "internal/net/stream"
 	case "server":
-		return slices.Contains([]string{"client", "cache", "bench", "queue", "reconcile", "saga", "internal/transfer/undo"}, folder)
+		return slices.Contains([]string{"client", "cache", "queue", "reconcile", "saga"}, folder)
 	case "client":
 		return folder == "server"
-	case "access":
+	case "internal/auth/access":
 		return folder == "cache"
 	}
 	return false
@@ -170,14 +170,14 @@ func testMayImport(folder, imported string) bool {
 
 // knowRaft are the folders that may import hashicorp/raft: the first one runs it, the others share
 // types with it. The simulations in integration forge its messages, and the model of touches its entries.
-var knowRaft = []string{"shard/consensus", "shard/storage", "shard/storage/sharedlog", "shard/storage/internal/wal", "shard/storage/internal/checksum", "transport/peer", "raftfsm", "internal/released", "internal/transfer/archive"}
+var knowRaft = []string{"shard/internal/consensus", "shard/storage", "shard/storage/sharedlog", "shard/storage/internal/wal", "shard/storage/internal/checksum", "transport/peer", "raftfsm", "integration/released", "server/transfer/archive"}
 
 func TestOnlyConsensusKnowsRaft(t *testing.T) {
 	parallelInRoot(t)
 	for _, s := range sources(t) {
 		forges := (strings.HasPrefix(s.folder(), "integration/sim/") || s.folder() == "shard/internal/touches") && s.isTest()
 		if slices.Contains(s.imports(), "github.com/hashicorp/raft") && !slices.Contains(knowRaft, s.folder()) && !forges {
-			t.Errorf("%s imports hashicorp/raft; shard/consensus has what a node needs of it", s.name)
+			t.Errorf("%s imports hashicorp/raft; shard/internal/consensus has what a node needs of it", s.name)
 		}
 	}
 }

@@ -5,10 +5,9 @@ import (
 	"go/token"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/op/compat"
 )
 
 // orderLevels are the files that may compare a feature level with another number. They raise or validate the level itself.
@@ -20,7 +19,7 @@ func TestOnlyCompatComparesFeatureLevels(t *testing.T) {
 	constants := levelConstants(t)
 	found := map[string]bool{}
 	for _, s := range sources(t) {
-		if s.isTest() || s.isTestTool() {
+		if s.isTest() || s.isIntegration() {
 			continue
 		}
 		isConstant := func(e ast.Expr) bool { return constants[nameInOp(s, e)] != "" }
@@ -60,7 +59,7 @@ func levelConstants(t *testing.T) map[string]string {
 	t.Helper()
 	levels := map[string]string{}
 	for _, s := range sources(t) {
-		if s.name != "op/features.go" {
+		if s.name != "internal/op/features.go" {
 			continue
 		}
 		for n := range ast.Preorder(s.file) {
@@ -74,14 +73,9 @@ func levelConstants(t *testing.T) map[string]string {
 		}
 	}
 	if len(levels) == 0 {
-		t.Fatal("op/features.go has no levels: this test looks in the wrong place")
+		t.Fatal("internal/op/features.go has no levels: this test looks in the wrong place")
 	}
 	return levels
-}
-
-func (s source) isTestTool() bool {
-	folders := []string{"integration/", "internal/released/", "internal/testkit/"}
-	return slices.ContainsFunc(folders, func(folder string) bool { return strings.HasPrefix(s.name, folder) })
 }
 
 // ordered returns the operands of <, <=, > or >=.
@@ -96,7 +90,7 @@ func ordered(n ast.Node) []ast.Expr {
 func nameInOp(s source, e ast.Expr) string {
 	switch e := e.(type) {
 	case *ast.Ident:
-		if s.folder() == "op" {
+		if s.folder() == "internal/op" {
 			return e.Name
 		}
 	case *ast.SelectorExpr:

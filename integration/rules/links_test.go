@@ -21,7 +21,7 @@ var (
 
 // documents returns the paths of all Markdown pages.
 func documents() (files []string) {
-	for _, pattern := range []string{"*.md", "bench/*.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md"} {
+	for _, pattern := range []string{"*.md", "integration/peers/*.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md"} {
 		matches, _ := filepath.Glob(pattern) // the patterns are valid
 		files = append(files, matches...)
 	}

@@ -70,7 +70,7 @@ func linkedModules(t *testing.T) []string {
 	}
 	modules := strings.Split(strings.TrimSpace(string(out)), "\n")
 	modules = slices.DeleteFunc(modules, func(line string) bool { return line == "" })
-	modules = append(modules, "github.com/leeoniya/uPlot transport/web/static/third_party/uplot") // embedded in the dashboard
+	modules = append(modules, "github.com/leeoniya/uPlot server/internal/web/static/third_party/uplot") // embedded in the dashboard
 	slices.Sort(modules)
 	return slices.Compact(modules)
 }

@@ -14,24 +14,24 @@ import (
 // pools names each sync.Pool by its package and field, and says how an object is overwritten: a function must have this text in front of
 // its Put. An empty text is for objects to which nothing else can point.
 var pools = map[string]string{
-	"bench.inboxes":                            "", // empty channels
-	"client.spare":                             "x.size = 0",
-	"internal/compressed.decoders":             "", // they keep neither input nor output
-	"shard/internal/compress.buffers":          "b.reset()",
-	"internal/readbatch.batches":               "reuse.Empty(",
-	"internal/readbatch.responders":            "reuse.Empty(",
-	"internal/stream.pool":                     "reuse.Poison(",
-	"raftfsm.views":                            "v.close()",
-	"shard/internal/reads.bursts":              "b.reset()",
-	"shard/internal/reads.values":              "reuse.Empty(",
-	"transport.calls":                          "*cl = call{",
-	"transport/caller.spare":                   "reuse.Empty(",
-	"transport/caller.spareReads":              "*r = firstRead{}",
-	"transport/resp/internal/exec.tables":      "*e = entry{}",
-	"transport/resp/internal/exec.workspaces":  "workspace.Release()",
-	"transport/resp/internal/pipeline.batches": "b.reset()",
-	"transport/resp/internal/pipeline.lookups": "reuse.Empty(",
-	"transport/resp/script.idle":               "box.run(",
+	"cmd/ringraft/internal/bench.inboxes":   "", // empty channels
+	"client.spare":                          "x.size = 0",
+	"internal/data/compressed.decoders":     "", // they keep neither input nor output
+	"shard/internal/compress.buffers":       "b.reset()",
+	"transport/readbatch.batches":           "reuse.Empty(",
+	"transport/readbatch.responders":        "reuse.Empty(",
+	"internal/net/stream.pool":              "reuse.Poison(",
+	"raftfsm.views":                         "v.close()",
+	"shard/internal/reads.bursts":           "b.reset()",
+	"shard/internal/reads.values":           "reuse.Empty(",
+	"transport.calls":                       "*cl = call{",
+	"transport/caller.spare":                "reuse.Empty(",
+	"transport/caller.spareReads":           "*r = firstRead{}",
+	"server/resp/internal/exec.tables":      "*e = entry{}",
+	"server/resp/internal/exec.workspaces":  "workspace.Release()",
+	"server/resp/internal/pipeline.batches": "b.reset()",
+	"server/resp/internal/pipeline.lookups": "reuse.Empty(",
+	"server/resp/script.idle":               "box.run(",
 }
 
 // productSources leaves out tests, and package reuse itself.

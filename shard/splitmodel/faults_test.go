@@ -3,7 +3,7 @@ package splitmodel
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/search"
+	"github.com/ringraft/ringraft/integration/testkit/search"
 )
 
 // fault is a change of the protocol that breaks one of its rules. The table says what it does.

@@ -3,7 +3,7 @@ package splitmodel
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/search"
+	"github.com/ringraft/ringraft/integration/testkit/search"
 )
 
 // TestAFullNodeNeverHoldsMoreThanTheParent, also after a restart, and it gets both halves in the end. If a rule is broken, the search notices.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // This file keeps committed entries that their group has lost. Only an operator deletes them. See docs/decisions/0109-rejoin.md.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/ringraft/ringraft/internal/usage"
+	"github.com/ringraft/ringraft/internal/sys/usage"
 )
 
 // node is what [Dir] and [Memory] have in common.

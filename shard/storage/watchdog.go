@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/usage"
+	"github.com/ringraft/ringraft/internal/sys/usage"
 )
 
 // stallBeats is in how many beats the time is counted after which a write has stalled.

@@ -6,8 +6,8 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/admission"
-	"github.com/ringraft/ringraft/op"
 )
 
 const (

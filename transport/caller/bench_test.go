@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // instantConn is a connection over which reads and writes of one key are answered at once.

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/backoff"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // How long a call and its attempts may take, and what a call answers whose time is over.

@@ -3,7 +3,7 @@ package caller
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Fence is a lock under which operations are done. Once a newer holder has written to the same slot, they fail

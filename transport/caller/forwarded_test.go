@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // forwarder is a node, n4, without a replica of the only group. The other nodes answer its requests

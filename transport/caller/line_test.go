@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestWithoutALeaderOneCallAsks: a hundred writes wait for a group that elects its leader for 10 s. They ask it hardly more often

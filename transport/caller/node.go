@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // node sends requests to one node of the cluster.

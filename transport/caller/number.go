@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // takeNumber takes a number in a session with the group. If there is none now, it pauses.

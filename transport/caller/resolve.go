@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Ticket names a write whose outcome is unknown. Any caller of the cluster can ask for the outcome

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/sealed"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/sealed"
 )
 
 // Seen notes what a client has seen of a cluster: the newest log index in an answer, for each

@@ -3,7 +3,7 @@ package caller
 import (
 	"sync"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // session numbers writes to a group. The group keeps their answers, from the lowest number that has

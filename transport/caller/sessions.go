@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // errNoSession means that a write has no number. Its group has too many sessions, or no memory for

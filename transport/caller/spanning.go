@@ -5,8 +5,8 @@ import (
 	"crypto/rand"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/origin"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/net/origin"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // A transaction over several groups has an id, not a number in a session. If its answer is lost,

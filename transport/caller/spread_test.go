@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 )
 
 // TestReadsAreSpreadForAWhile after the last answer that has asked for it.

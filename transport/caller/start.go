@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compat/ability"
-	"github.com/ringraft/ringraft/internal/origin"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/net/origin"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat/ability"
 )
 
 // Start executes an operation as Do does, and passes the result to reply. It does not block. Only

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/testkit/issuer"
+	"github.com/ringraft/ringraft/integration/testkit/issuer"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // BenchmarkAppendEntries measures round trips of one entry of 1 KiB over loopback, for

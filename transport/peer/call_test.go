@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 )
 
 func TestCall(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
 
+	"github.com/ringraft/ringraft/integration/testkit/allocs"
 	"github.com/ringraft/ringraft/internal/sys/gather"
-	"github.com/ringraft/ringraft/internal/testkit/allocs"
 )
 
 func kindOf(request any) kind {

@@ -9,9 +9,9 @@ import (
 	"net"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/sys/defaults"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // How long a node waits for others.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 )
 
 func TestMembership(t *testing.T) {

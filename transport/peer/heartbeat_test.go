@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/sys/fields"
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 // beat sends a heartbeat of term from a replica to its fellow on node b.

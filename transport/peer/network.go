@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	secured "github.com/ringraft/ringraft/internal/stream"
+	secured "github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/sys/dial"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )

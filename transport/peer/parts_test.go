@@ -11,7 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ringraft/ringraft/internal/testkit/allocs"
+	"github.com/ringraft/ringraft/integration/testkit/allocs"
 )
 
 // writerFunc is an io.Writer.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 )
 
 // departures records what a node is told of others.

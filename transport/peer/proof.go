@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net"
 
-	secured "github.com/ringraft/ringraft/internal/stream"
+	secured "github.com/ringraft/ringraft/internal/net/stream"
 )
 
 // proof is what the certificate at the other end of a connection proves. See decision 0029.

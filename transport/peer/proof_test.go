@@ -14,11 +14,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/certs"
-	secured "github.com/ringraft/ringraft/internal/stream"
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/internal/testkit/issuer"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/issuer"
+	secured "github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // nodeCerts returns new certificates of a node.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/sys/gather"
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 // pair is two nodes on a fabric, a transport on the first, and a replica on the second.

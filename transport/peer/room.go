@@ -4,7 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/ringraft/ringraft/internal/budget"
+	"github.com/ringraft/ringraft/internal/memory/budget"
 )
 
 // errNoRoom refuses a message, which then has no effect. The sender tries again.

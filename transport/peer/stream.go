@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	secured "github.com/ringraft/ringraft/internal/stream"
+	secured "github.com/ringraft/ringraft/internal/net/stream"
 )
 
 // writePiece is how many bytes share one write deadline. So a large frame on a slow line only has

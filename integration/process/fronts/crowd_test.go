@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 const mostClients = 10_000 // that a node takes

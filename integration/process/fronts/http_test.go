@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/short"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 // curl is a caller of one node's HTTP front by the program of that name.

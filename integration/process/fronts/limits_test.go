@@ -13,10 +13,10 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/internal/testkit/workload"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/workload"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestLargestValuesPassThroughEverything: client, leader, log, peers, a node that comes

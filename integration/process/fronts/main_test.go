@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
 
 // TestMain also runs the client process that TestPausedClientCountsOnce starts.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 )
 
 // mutingProxy forwards connections to a node. From the moment that a client sends

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
-	"github.com/ringraft/ringraft/internal/testkit/workload"
+	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/workload"
 )
 
 // redisTally is what a client knows of a counter that it has added to.

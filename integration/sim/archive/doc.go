@@ -3,5 +3,5 @@
 // Begin with save_test.go for backups, restore_test.go for restores, and archive_test.go for restore points. Each restored state must be
 // one instant of the whole cluster.
 //
-// The tests use internal/testkit/simcluster. None runs the program, so an edit of the command line leaves their cached result valid.
+// The tests use integration/testkit/simcluster. None runs the program, so an edit of the command line leaves their cached result valid.
 package archive

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/short"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/testhash"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestSimRestoresAreOneInstant: backup after backup is restored, while nodes fail. Each has its number in all records, in all groups. Once a

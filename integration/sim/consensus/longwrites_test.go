@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // stallingDisk is one that all nodes share. It regularly stands still for three times as long as a leader waits for its followers, as a

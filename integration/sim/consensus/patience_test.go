@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
 	"github.com/ringraft/ringraft/shard"
 )
 

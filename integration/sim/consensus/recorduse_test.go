@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // A node evicts for pending writes, so it must not count one that has ended long ago.

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/testkit/workload"
-	"github.com/ringraft/ringraft/internal/transfer/archive"
-	"github.com/ringraft/ringraft/internal/transfer/backup"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/workload"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/server/transfer/archive"
+	"github.com/ringraft/ringraft/server/transfer/backup"
 )
 
 // timedCommands send or show absolute times. SEC and MSEC are in the future, and PAYLOAD is the last dump.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestSimContradictionsNeverReachTheLog: each is refused with the name of the field at

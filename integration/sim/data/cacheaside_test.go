@@ -11,9 +11,9 @@ import (
 
 	"github.com/ringraft/ringraft/cache"
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // rowModel is a row of a database. Its value is a number that grows, and every fifth number stands for a deleted row.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/ringraft/ringraft/cache"
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // The parts of package cache that depend on time.

@@ -2,5 +2,5 @@
 //
 // Begin with data_test.go for single keys, and with txn_test.go for transactions over several groups.
 //
-// The tests use internal/testkit/simcluster. None runs the program, so an edit of the command line leaves their cached result valid.
+// The tests use integration/testkit/simcluster. None runs the program, so an edit of the command line leaves their cached result valid.
 package data

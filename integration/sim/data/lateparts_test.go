@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/testkit/workload"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/workload"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestSimLateRequestsLockNothing: a request to prepare that arrives after the transaction has finished does not lock its keys again.

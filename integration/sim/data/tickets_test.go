@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/short"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/internal/testkit/workload"
+	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/workload"
 )
 
 // TestSimNoTicketIsSoldTwice: buyers at all nodes buy and return tickets, while nodes die, groups are divided, and links are cut. The counter never

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/internal/testkit/workload"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/integration/testkit/workload"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // crashPoint is a step of a change, and who dies right after it.

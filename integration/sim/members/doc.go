@@ -3,5 +3,5 @@
 // members_test.go changes the members step by step. members_faults_test.go adds random faults, and crashpoints_test.go crashes a node at
 // chosen steps. damage_test.go and start_test.go use real data directories.
 //
-// The tests use internal/testkit/simcluster. None runs the program, so an edit of the command line leaves their cached result valid.
+// The tests use integration/testkit/simcluster. None runs the program, so an edit of the command line leaves their cached result valid.
 package members

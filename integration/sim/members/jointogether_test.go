@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/placement"
 )
 

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/login"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/auth/login"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 func TestSimVerifiersOutliveAllButARestartOfAllNodes(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
 	"github.com/ringraft/ringraft/transport/peer"
 )
 

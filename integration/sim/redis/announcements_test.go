@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
+	"github.com/ringraft/ringraft/integration/testkit/testhash"
 )
 
 // promptly is how long a follower with readers takes to learn of a commit, at most.

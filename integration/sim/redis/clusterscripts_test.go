@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // evalArguments runs the command that follows its keys.

@@ -3,5 +3,5 @@
 // redis_test.go and shared_test.go run checked workloads under faults. rounds_test.go counts the round trips of commands, and
 // scale_test.go checks that these do not grow with the cluster. The comparisons with a real Redis are in integration/redis.
 //
-// The tests use internal/testkit/simcluster. None runs the program, so an edit of the command line leaves their cached result valid.
+// The tests use integration/testkit/simcluster. None runs the program, so an edit of the command line leaves their cached result valid.
 package redis

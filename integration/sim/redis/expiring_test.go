@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/redisload"
-	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/redisload"
+	"github.com/ringraft/ringraft/integration/testkit/short"
 )
 
 // In these tests, one key expires in each millisecond, so no commit at the present time can succeed.

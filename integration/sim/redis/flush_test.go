@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/testhash"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // manyKeys are more than two groups remove before they answer a flush.

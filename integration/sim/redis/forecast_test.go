@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/census"
-	"github.com/ringraft/ringraft/internal/forecast"
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/internal/data/forecast"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/placement/census"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/cache"
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 )
 
 // TestSimRedisCommandsWinOverALoad: each way to delete an absent key has its own path, at a leader, a follower and a node without a replica.

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/keyslot"
-	"github.com/ringraft/ringraft/internal/redis/portrange"
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/placement/portrange"
 	"github.com/ringraft/ringraft/shard"
 )
 

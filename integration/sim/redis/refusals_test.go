@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
-	"github.com/ringraft/ringraft/internal/testkit/redisload"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/testkit/workload"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/redisload"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/workload"
+	"github.com/ringraft/ringraft/server/resp"
 	"github.com/ringraft/ringraft/shard"
-	"github.com/ringraft/ringraft/transport/resp"
 )
 
 // No write runs behind one that was dropped. So a pipeline leaves a prefix of its writes, and its client can repeat the rest.

@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/testkit/workload"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/workload"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/server/resp"
 	"github.com/ringraft/ringraft/shard"
 	callerpkg "github.com/ringraft/ringraft/transport/caller"
-	"github.com/ringraft/ringraft/transport/resp"
 )
 
 // Redis clients at a node that has no replica of their keys' group.

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/redis"
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/testkit/suite"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/redis"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Round trips between nodes, counted in fake time. Only the network takes time there, so a duration is a count.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/testkit/redisconn"
+	"github.com/ringraft/ringraft/integration/testkit/redisconn"
 )
 
 func dialMaster(c *scaleCluster) *redisconn.Conn {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/transport/resp/script"
+	"github.com/ringraft/ringraft/server/resp/script"
 )
 
 // addJob is how job libraries add a job. It uses a key that it does not declare.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/transport/resp/script"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/server/resp/script"
 )
 
 // TestSimScriptLoadsShareRoundTrips, and every node has the scripts when the replies arrive.

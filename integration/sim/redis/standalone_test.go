@@ -3,10 +3,10 @@ package redis
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/server/resp"
 	"github.com/ringraft/ringraft/shard"
-	"github.com/ringraft/ringraft/transport/resp"
 )
 
 // makeStandalone configures nodes and fronts as --resp-mode standalone does. Call it before form.

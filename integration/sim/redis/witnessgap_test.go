@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/simcluster"
+	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 )
 
 // TestSimAWitnessHardlyProlongsAFailover compares the pause of writes after the master's death, in fake time. If only the witness has the

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
 )
 
 // reached is a connection that only knows its address.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 )
 
 func TestHoldersOfAMutexSleepInTurnInFakeTime(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 )
 
 // TestAFileSharesTheDiskWithTheLog uses a disk of 128 MiB/s, of which the log takes its part first.

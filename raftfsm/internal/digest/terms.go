@@ -1,8 +1,8 @@
 package digest
 
 import (
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 )
 
 // A digest is the sum of terms, modulo 2^64. There is one term for each fact of a state. The order

@@ -1,7 +1,7 @@
 package eviction
 
 import (
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -3,8 +3,8 @@ package eviction
 import (
 	"fmt"
 
-	"github.com/ringraft/ringraft/internal/rulematch"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/rulematch"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -1,6 +1,6 @@
 package eviction
 
-import "github.com/ringraft/ringraft/internal/forecast"
+import "github.com/ringraft/ringraft/internal/data/forecast"
 
 // ForecastRules describes the partitions to package forecast, which simulates their eviction.
 func (p *Partitions) ForecastRules() []forecast.Rule {

@@ -1,8 +1,8 @@
 package eviction
 
 import (
-	"github.com/ringraft/ringraft/internal/claim"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/memory/claim"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // A share of n is one in n bytes of the group's limit, or of a quota.

@@ -1,8 +1,8 @@
 package eviction
 
 import (
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -4,13 +4,13 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/ringraft/ringraft/internal/compressed"
-	"github.com/ringraft/ringraft/internal/recency"
+	"github.com/ringraft/ringraft/internal/data/compressed"
+	"github.com/ringraft/ringraft/internal/data/recency"
+	"github.com/ringraft/ringraft/internal/data/rulematch"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/internal/rulematch"
 	"github.com/ringraft/ringraft/internal/sys/striped"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/rule"
 )
 

@@ -3,7 +3,7 @@ package eviction
 import (
 	"cmp"
 
-	"github.com/ringraft/ringraft/internal/recency"
+	"github.com/ringraft/ringraft/internal/data/recency"
 	"github.com/ringraft/ringraft/lru"
 )
 

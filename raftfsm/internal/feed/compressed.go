@@ -3,8 +3,8 @@ package feed
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/compressed"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/compressed"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Most events have no reader. So the feed keeps a compressed value as it is, and a reader pays for the plain one.

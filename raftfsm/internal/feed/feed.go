@@ -5,9 +5,9 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/internal/data/compressed"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
-	"github.com/ringraft/ringraft/op"
 )
 
 // Feed has the last events of a group, in chunks of encoded memory.

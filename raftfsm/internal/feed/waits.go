@@ -8,8 +8,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
-	"github.com/ringraft/ringraft/op"
 )
 
 // Waits are the reads that wait for a change. Without any, a change costs one comparison.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // A session block is a session in a snapshot: id (8 bytes), ttl (8), deadline (8), floor (8)

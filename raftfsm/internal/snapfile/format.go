@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/frame"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/raftfsm/internal/frame"
 )
 

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
-	"github.com/ringraft/ringraft/op"
 )
 
 // Table holds a group's records of transactions.

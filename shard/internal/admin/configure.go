@@ -3,8 +3,8 @@ package admin
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/internal/replaced"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/placement/replaced"
 	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 

@@ -8,8 +8,8 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/compat/ability"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/op/compat/ability"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/group"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/internal/timing"

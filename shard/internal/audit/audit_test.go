@@ -7,7 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 func TestAClosingReplicaWritesNoUncomparedSnapshot(t *testing.T) {

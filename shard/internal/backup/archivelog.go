@@ -5,10 +5,10 @@ import (
 	"io"
 	"math"
 
-	"github.com/ringraft/ringraft/internal/archiver/source"
 	"github.com/ringraft/ringraft/raftfsm"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/group"
+	"github.com/ringraft/ringraft/shard/source"
 )
 
 // archiveLog is a group as the archiver sees it. It implements [source.Log].

@@ -1,4 +1,4 @@
-// Package backup captures or replaces the state of all groups at one instant. The file formats are in internal/transfer.
+// Package backup captures or replaces the state of all groups at one instant. The file formats are in server/transfer.
 //
 //   - A backup: the [Coordinator] on any node pauses all groups (save.go). The [Source] at each leader captures its state (source.go,
 //     pause.go). Package copies keeps it for the client.

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/ringraft/ringraft/internal/archiver/source"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/copies"
 	"github.com/ringraft/ringraft/shard/internal/group"
+	"github.com/ringraft/ringraft/shard/source"
 )
 
 // Source takes the steps of a backup at one replica. Any goroutine may use it.

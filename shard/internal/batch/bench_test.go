@@ -6,8 +6,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // instantReplica commits every entry at once.

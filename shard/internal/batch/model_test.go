@@ -3,7 +3,7 @@ package batch
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/search"
+	"github.com/ringraft/ringraft/integration/testkit/search"
 )
 
 // The model follows one transaction with a due time to its entry. It has read records of which one expires at each tick, so its compares

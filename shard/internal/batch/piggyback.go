@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Nobody waits for a piggybacked write. A group commit of its own would delay the next write by a round trip. So it travels with the node's

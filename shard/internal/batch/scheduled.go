@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // A scheduled write must be applied at exactly its due time, see [op.DueOf]. It joins the queue when that time has come, behind the writes

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestAScheduledWriteGetsItsDueTime, although the batcher proposes nothing at that time. One write arrives before it, and one after.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/internal/data/compressed"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/internal/data/compressed"
 )
 
 // arrivalTime is how long a learned dictionary counts as being on its way through the log.

@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compressed"
-	"github.com/ringraft/ringraft/internal/compresspolicy"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/compressed"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/placement/compresspolicy"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/group"
 )

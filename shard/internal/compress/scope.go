@@ -3,7 +3,7 @@ package compress
 import (
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compressed"
+	"github.com/ringraft/ringraft/internal/data/compressed"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compressed"
-	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
+	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
+	"github.com/ringraft/ringraft/internal/data/compressed"
 )
 
 // offer gives a scope values of 1,000 bytes, and returns how many it has tried. stored is 0 for those that do not shrink.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/group"
 	"github.com/ringraft/ringraft/shard/internal/metagroup"
 	"github.com/ringraft/ringraft/shard/internal/timing"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // Facts are everything that a decision depends on.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/clusterid"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterid"
 )
 
 // This file has the decisions of a founder: a node with --init and an empty data directory.

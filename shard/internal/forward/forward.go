@@ -5,13 +5,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/internal/origin"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/net/origin"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/heaplimit"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
 

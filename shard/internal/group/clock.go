@@ -1,6 +1,6 @@
 package group
 
-import "github.com/ringraft/ringraft/op"
+import "github.com/ringraft/ringraft/internal/op"
 
 // LogTime returns the log time for a new entry, from the cluster time. A leader before this one may have been ahead of it. Then
 // the group's time continues from there at half speed, until this node's clock has caught up. If it stood still, the locks of

@@ -1,9 +1,9 @@
 package group
 
 import (
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // NotLeaderError returns the error for a caller that should ask the leader. It names the leader, or says

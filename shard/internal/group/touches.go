@@ -1,8 +1,8 @@
 package group
 
 import (
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // This file puts touches into the log. Package touches chooses them.

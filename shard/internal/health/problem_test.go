@@ -3,7 +3,7 @@ package health
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestStatusSaysWhatHappensToSilentNodes, and when.

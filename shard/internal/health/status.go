@@ -1,8 +1,8 @@
 package health
 
 import (
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // The states of a node, and the roles of a replica, as the status shows them.

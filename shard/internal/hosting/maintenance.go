@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/split"
 	"github.com/ringraft/ringraft/shard/internal/timing"
 )

@@ -20,7 +20,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/prefixlock"
+	"github.com/ringraft/ringraft/internal/data/prefixlock"
 )
 
 // longestPause is after how long a refused writer has tried again. Nodes pause for up to 200 ms, and the Go client for 250.

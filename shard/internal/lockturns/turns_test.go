@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/prefixlock"
+	"github.com/ringraft/ringraft/internal/data/prefixlock"
 )
 
 func lockOf(key, prefix string) prefixlock.Lock {

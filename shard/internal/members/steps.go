@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // step is one change of Raft's configuration, or the wait for one.

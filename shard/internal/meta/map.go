@@ -3,8 +3,8 @@ package meta
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
 

@@ -3,10 +3,10 @@ package meta
 import (
 	"sync/atomic"
 
-	"github.com/ringraft/ringraft/internal/compat"
-	"github.com/ringraft/ringraft/internal/replaced"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/placement/replaced"
 )
 
 // Group is the id of the group that owns the cluster map.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"testing"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/internal/replaced"
+	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/placement/replaced"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/internal/timing"

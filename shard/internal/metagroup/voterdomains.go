@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // The meta group forms before its nodes know each other's zones. If one zone then has a majority of its voters, the leader adds a voter

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ringraft/ringraft/access"
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // viewTimeout is how long View waits for entries. After that, it is faster to ask the leader.

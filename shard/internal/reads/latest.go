@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/internal/routing"

@@ -3,8 +3,8 @@ package reads
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/internal/budget"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/shard/internal/answermemory"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )

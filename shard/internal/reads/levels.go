@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/raftfsm"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/group"
 )
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/compat/ability"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat/ability"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/raftfsm"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // A quiet transaction over several groups is acknowledged before its participants have finished. This file lets Finish share an entry with

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 )
 
 // TestRequestsAreServedInOrder compares a table with a list, in which a request has its turn when no earlier one shares a key.

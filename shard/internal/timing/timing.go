@@ -3,7 +3,7 @@ package timing
 import (
 	"time"
 
-	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/sys/backoff"
 )
 
 const (

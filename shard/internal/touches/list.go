@@ -1,6 +1,6 @@
 package touches
 
-import "github.com/ringraft/ringraft/op"
+import "github.com/ringraft/ringraft/internal/op"
 
 // The bounds of the touches in one entry or message.
 const (

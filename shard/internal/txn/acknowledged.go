@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // A quiet transaction is acknowledged after Decide, because its client needs no versions. Its participants finish in the background.

@@ -3,9 +3,9 @@ package txn
 import (
 	"context"
 
-	"github.com/ringraft/ringraft/internal/origin"
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/internal/net/origin"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // If another node leads all groups of a quiet transaction, each step would be a call to it. So that node coordinates, in one call. The

@@ -3,8 +3,8 @@ package txn
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/redis/messagelog"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/messagelog"
 )
 
 // This file gives the Pub/Sub messages of a transaction a place in the order of each group. See package messagelog.

@@ -3,8 +3,8 @@ package txn
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/search"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/search"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // The model follows one key of a participant through a quiet transaction, which first removes another record of the key's slot. The

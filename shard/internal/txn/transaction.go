@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/backoff"
-	"github.com/ringraft/ringraft/internal/compat"
-	"github.com/ringraft/ringraft/internal/origin"
+	"github.com/ringraft/ringraft/internal/net/origin"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/sys/backoff"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 const (

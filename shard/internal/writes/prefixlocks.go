@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/prefixlock"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/prefixlock"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // This file keeps one prefix lock from following the other while writers wait. See package lockturns.

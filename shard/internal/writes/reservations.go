@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/op"
-	"github.com/ringraft/ringraft/shard/consensus"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/group"
 	"github.com/ringraft/ringraft/shard/internal/reserve"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 )
 
 // TestIdleViewsDoNotPinTheDisk: while one replica writes on and on, others that hold a

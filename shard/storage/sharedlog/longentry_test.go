@@ -12,8 +12,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/sys/gather"
 
-	"github.com/ringraft/ringraft/internal/testkit/allocs"
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/allocs"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
 )
 
 func randomEntry(index uint64, size int) *raft.Log {

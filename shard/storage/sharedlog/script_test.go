@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/short"
 )
 
 // act is a step of a script: it changes a view by what it holds. It does nothing if that is not

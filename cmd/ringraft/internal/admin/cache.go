@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 )
 

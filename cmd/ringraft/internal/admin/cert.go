@@ -16,9 +16,9 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 func certCommand(con *console.Console) *cli.Command {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
 )
 
 func TestTheDoctorSaysWhatCompressionWouldGain(t *testing.T) {

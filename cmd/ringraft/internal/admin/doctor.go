@@ -11,14 +11,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/census"
-	"github.com/ringraft/ringraft/internal/forecast"
+	"github.com/ringraft/ringraft/internal/data/forecast"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/archivehealth"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/internal/transfer/archivehealth"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/placement/census"
 	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/server/transfer"
 )
 
 func doctorCommand(con *console.Console) *cli.Command {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 )
 

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
-	"github.com/ringraft/ringraft/internal/census"
-	"github.com/ringraft/ringraft/internal/forecast"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/data/forecast"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/placement/census"
 )
 
 func TestForecastOfAnIdleClusterHasNoFigure(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/text/document"
 	"github.com/ringraft/ringraft/placement"
 )
 

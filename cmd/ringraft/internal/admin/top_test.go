@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestLoadIsThatSinceTheLastLook, also of a node that has started again.

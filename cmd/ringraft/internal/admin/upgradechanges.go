@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/compat"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 )

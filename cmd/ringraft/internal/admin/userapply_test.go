@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/access"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/auth/access"
 )
 
 func TestApplyChangesOnlyWhatTheFileNames(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/ringraft/ringraft/bench"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/bench"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 )
 

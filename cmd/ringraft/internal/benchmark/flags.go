@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/ringraft/ringraft/bench"
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/bench"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/queue"
 )

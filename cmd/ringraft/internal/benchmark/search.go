@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/ringraft/ringraft/bench"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/bench"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/ringraft/ringraft/bench"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/bench"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 func TestTheSearchFindsTheHighestRate(t *testing.T) {

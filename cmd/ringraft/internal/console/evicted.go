@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/ringraft/ringraft/internal/transfer"
+	"github.com/ringraft/ringraft/server/transfer"
 )
 
 // EvictedKeysFlag is for commands that may evict keys.

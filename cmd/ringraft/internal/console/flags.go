@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/transfer/recordfile"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/placement"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
-	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/text/document"
 )
 
 // NewKey returns the JSON field of a key.

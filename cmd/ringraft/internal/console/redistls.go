@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // RedisTLSFlag returns --resp-tls, for [Flags.RedisTLS].

@@ -17,9 +17,9 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/sealed"
-	"github.com/ringraft/ringraft/internal/testkit/proxy"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/proxy"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/sealed"
 )
 
 func TestACommandRunsUnderALock(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/relay"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/relay"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 func outboxCommand(con *console.Console) *cli.Command {

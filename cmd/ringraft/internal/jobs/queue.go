@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/text/document"
 	"github.com/ringraft/ringraft/queue"
 )
 

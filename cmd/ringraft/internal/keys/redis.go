@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/text/document"
 )
 
 func redisCommand(con *console.Console) *cli.Command {

@@ -11,7 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/jobs"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/queue"
 )
 

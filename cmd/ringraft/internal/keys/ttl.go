@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/internal/text/document"
 )
 
 func expireCommand(con *console.Console) *cli.Command {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/certs"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // This file is the flag --address, which gives a node the usual ports of one host.

@@ -18,8 +18,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 const (

@@ -18,11 +18,11 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/ringraft/ringraft/bench"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/bench"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/testkit/proxy"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/proxy"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/shard/storage"

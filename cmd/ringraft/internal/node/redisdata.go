@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/ringraft/ringraft/internal/tempdata"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/tempdata"
 	"github.com/ringraft/ringraft/placement"
 )
 

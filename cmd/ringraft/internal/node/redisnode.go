@@ -13,11 +13,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/login"
-	"github.com/ringraft/ringraft/internal/redis/redisconf"
-	"github.com/ringraft/ringraft/internal/redis/redisstart"
-	"github.com/ringraft/ringraft/internal/startup"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/redisstart"
+	"github.com/ringraft/ringraft/internal/auth/login"
 	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/server/redisconf"
+	"github.com/ringraft/ringraft/server/startup"
 )
 
 // redisNode merges Redis's directives into the configuration of a node. A directive overrides the environment.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/redis/redisconf"
+	"github.com/ringraft/ringraft/server/redisconf"
 )
 
 // This file chooses the ports of redis-server.

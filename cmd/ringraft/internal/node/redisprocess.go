@@ -6,7 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/service"
-	"github.com/ringraft/ringraft/internal/redis/redisconf"
+	"github.com/ringraft/ringraft/server/redisconf"
 )
 
 // redisProcess tells the log, systemd and a daemon's parent how far redis-server is.

@@ -16,13 +16,13 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/redisstart"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/service"
-	"github.com/ringraft/ringraft/internal/redis/redisconf"
-	"github.com/ringraft/ringraft/internal/redis/redisstart"
-	"github.com/ringraft/ringraft/internal/sizing"
-	"github.com/ringraft/ringraft/internal/tempdata"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/tempdata"
+	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/server"
-	"github.com/ringraft/ringraft/transport/resp/script"
+	"github.com/ringraft/ringraft/server/redisconf"
+	"github.com/ringraft/ringraft/server/resp/script"
 )
 
 // This file is the command redis-server. It runs the same node as the command server, whose flags then come only from the environment.

@@ -11,7 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/recovery"
-	"github.com/ringraft/ringraft/internal/backoff"
+	"github.com/ringraft/ringraft/internal/sys/backoff"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server"
 )

@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/shard"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // starter starts a node. Its errors name what the operator has typed.

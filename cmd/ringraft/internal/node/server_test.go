@@ -14,8 +14,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/configfile"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/configfile"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/shard/storage"
 )

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"log/syslog"
 
-	"github.com/ringraft/ringraft/internal/redis/redisconf"
+	"github.com/ringraft/ringraft/server/redisconf"
 )
 
 // withSyslog returns a logger that also writes to the system's logger. As in Redis, a missing one stops no start.

@@ -13,10 +13,10 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/internal/transfer/archive"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/server/transfer/archive"
 )
 
 func archiveCommand(con *console.Console) *cli.Command {

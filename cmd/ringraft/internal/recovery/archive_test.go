@@ -17,8 +17,8 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/testkit/fakes3"
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
+	"github.com/ringraft/ringraft/integration/testkit/fakes3"
+	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/server"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/transfer/archive"
-	"github.com/ringraft/ringraft/internal/transfer/backup"
-	"github.com/ringraft/ringraft/internal/transfer/objectstore"
+	"github.com/ringraft/ringraft/server/transfer/archive"
+	"github.com/ringraft/ringraft/server/transfer/backup"
+	"github.com/ringraft/ringraft/server/transfer/objectstore"
 )
 
 // A restore checks all of a backup before it sends anything, so it reads it more than once. A backup from the standard input, a store

@@ -13,11 +13,11 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
-	"github.com/ringraft/ringraft/internal/transfer/backup"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/server/transfer/backup"
 )
 
 // cachedKey uses few slots, since a restore sends a request for each.

@@ -11,11 +11,11 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/certs"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/internal/transfer/backup"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
+	"github.com/ringraft/ringraft/server/transfer/backup"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // This file plans and prints the users, settings and rules of a restore.

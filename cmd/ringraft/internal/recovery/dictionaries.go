@@ -1,9 +1,9 @@
 package recovery
 
 import (
-	"github.com/ringraft/ringraft/internal/transfer/backup"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/server/transfer/backup"
 )
 
 // sentDictionaries knows which dictionaries a restore has brought to each group. Only one goroutine may use it.

@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/collection"
-	"github.com/ringraft/ringraft/internal/transfer/rdb"
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/redis/rdb"
 )
 
 // This file shows what has changed in a collection, for history.

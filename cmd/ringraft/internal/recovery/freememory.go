@@ -16,11 +16,11 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/sizing"
+	"github.com/ringraft/ringraft/internal/memory/sizing"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
-	"github.com/ringraft/ringraft/internal/transfer/headroom"
-	"github.com/ringraft/ringraft/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/server/transfer/headroom"
 )
 
 // This file finds out how much memory undo and history may take. They often run in the container of a node, which must not be killed.

@@ -8,12 +8,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/internal/transfer/archive"
-	"github.com/ringraft/ringraft/internal/transfer/rdb"
-	"github.com/ringraft/ringraft/internal/transfer/recordfile"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/redis/rdb"
+	"github.com/ringraft/ringraft/internal/text/document"
+	"github.com/ringraft/ringraft/server/transfer/archive"
 )
 
 func historyCommand(con *console.Console) *cli.Command {

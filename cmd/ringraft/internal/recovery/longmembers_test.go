@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
-	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/integration/testkit/short"
 )
 
 // TestABackupWithLongMembersIsRestored: the members differ only at their ends, so an inner page is larger than a message.

@@ -1,5 +1,5 @@
 // Package recovery has the commands on backups and archives, and recover, which works on the data of a stopped node.
-// Packages internal/transfer/backup and internal/transfer/archive have the formats. See docs/decisions/0047-backups.md and 0103-archive.md.
+// Packages server/transfer/backup and server/transfer/archive have the formats. See docs/decisions/0047-backups.md and 0103-archive.md.
 //
 // Invariants:
 //   - A backup file gets its final name only when it is complete and synced.

@@ -9,8 +9,8 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/released"
-	"github.com/ringraft/ringraft/internal/testkit/short"
+	"github.com/ringraft/ringraft/integration/released"
+	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/server"
 )
 

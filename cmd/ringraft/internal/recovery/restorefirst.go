@@ -9,8 +9,8 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/transfer/archive"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/server/transfer/archive"
 )
 
 // This file restores a new cluster that refuses clients until then. See docs/decisions/0103-archive.md.

@@ -18,11 +18,11 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/sys/writeback"
-	"github.com/ringraft/ringraft/internal/transfer/backup"
-	"github.com/ringraft/ringraft/internal/transfer/objectstore"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/server/transfer/backup"
+	"github.com/ringraft/ringraft/server/transfer/objectstore"
 )
 
 const (

@@ -9,11 +9,11 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/undo"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/internal/transfer/archive"
-	"github.com/ringraft/ringraft/internal/transfer/undo"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/server/transfer"
+	"github.com/ringraft/ringraft/server/transfer/archive"
 )
 
 func undoCommand(con *console.Console) *cli.Command {

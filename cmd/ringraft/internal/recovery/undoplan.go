@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/document"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/undo"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/internal/transfer/undo"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/text/document"
+	"github.com/ringraft/ringraft/server/transfer"
 )
 
 // This file shows the plan of an undo: to people on the standard error, and whole as JSON.

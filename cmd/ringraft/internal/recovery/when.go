@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/transfer/archive"
+	"github.com/ringraft/ringraft/server/transfer/archive"
 )
 
 // askWhen is archive.ParseWhen for a flag. If the clocks have shown the time twice, it asks which one is meant, unless --yes forbids that.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/testkit/cachevalue"
+	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/server"
 )
 

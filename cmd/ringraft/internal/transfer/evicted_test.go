@@ -13,10 +13,10 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/internal/transfer/rdb"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/server/transfer"
 )
 
 // newSmallCache has room for about 2,000 of the keys of inputsOf. Its feed of changes has fewer.

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/rulematch"
-	"github.com/ringraft/ringraft/internal/transfer/recordfile"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/recovery"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/internal/transfer/backup"
-	"github.com/ringraft/ringraft/internal/transfer/rdb"
+	"github.com/ringraft/ringraft/internal/redis/rdb"
+	"github.com/ringraft/ringraft/server/transfer/backup"
 )
 
 func exportCommand(con *console.Console) *cli.Command {

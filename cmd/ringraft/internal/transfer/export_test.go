@@ -11,7 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/transfer/rdb"
+	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/server"
 )
 

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/internal/transfer/backup"
-	"github.com/ringraft/ringraft/internal/transfer/rdb"
-	"github.com/ringraft/ringraft/internal/transfer/recordfile"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/redis/rdb"
+	"github.com/ringraft/ringraft/server/transfer"
+	"github.com/ringraft/ringraft/server/transfer/backup"
 )
 
 func exportJSON(ctx context.Context, cmd *console.Invocation) error {

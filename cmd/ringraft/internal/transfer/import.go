@@ -17,10 +17,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/migrate"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/internal/transfer/migrate"
-	"github.com/ringraft/ringraft/internal/transfer/recordfile"
+	"github.com/ringraft/ringraft/server/transfer"
 )
 
 func importCommand(con *console.Console) *cli.Command {

@@ -18,15 +18,15 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/media"
-	"github.com/ringraft/ringraft/internal/testkit/bubble"
-	"github.com/ringraft/ringraft/internal/testkit/proxy"
-	"github.com/ringraft/ringraft/internal/testkit/testhash"
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/internal/transfer/recordfile"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/integration/testkit/proxy"
+	"github.com/ringraft/ringraft/integration/testkit/testhash"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/media"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/server/transfer"
 )
 
 func TestImportOfAnExportRestoresEverything(t *testing.T) {

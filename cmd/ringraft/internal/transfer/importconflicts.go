@@ -10,10 +10,10 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/internal/transfer/recordfile"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/server/transfer"
 )
 
 // This file keeps the import of a JSON or CSV file from overwriting keys unasked.

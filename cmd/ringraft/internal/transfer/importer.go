@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/internal/transfer/rdb"
-	"github.com/ringraft/ringraft/internal/transfer/recordfile"
-	"github.com/ringraft/ringraft/op"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/recordfile"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/redis/rdb"
+	"github.com/ringraft/ringraft/server/transfer"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/document"
-	"github.com/ringraft/ringraft/internal/transfer"
-	"github.com/ringraft/ringraft/internal/transfer/migrate"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/migrate"
+	"github.com/ringraft/ringraft/internal/text/document"
+	"github.com/ringraft/ringraft/server/transfer"
 )
 
 const urlHelp = `URL is redis://[USER:PASSWORD@]HOST[:PORT], or rediss://… for TLS. The password may also

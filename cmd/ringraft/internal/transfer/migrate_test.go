@@ -8,9 +8,9 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/certs"
-	"github.com/ringraft/ringraft/internal/testkit/issuer"
+	"github.com/ringraft/ringraft/integration/testkit/issuer"
 	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // TestFlagsForTheCertificateOfRedis uses a node as the server. check recognizes that only after the handshake has succeeded.

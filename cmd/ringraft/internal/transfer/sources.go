@@ -15,8 +15,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/migrate"
 	"github.com/ringraft/ringraft/internal/redis/database"
-	"github.com/ringraft/ringraft/internal/transfer/migrate"
 )
 
 // This file reads the arguments [DB=]URL of migrate, and the flags for their TLS. No error shows an argument, which may have a password.

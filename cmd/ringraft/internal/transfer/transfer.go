@@ -1,5 +1,5 @@
 // Package transfer has the commands that move records into and out of a cluster: import, export and migrate. The file formats are
-// in internal/transfer/recordfile and internal/transfer/rdb, and live migration is in internal/transfer/migrate.
+// in cmd/ringraft/internal/recordfile and internal/redis/rdb, and live migration is in cmd/ringraft/internal/migrate.
 //
 // Invariants:
 //   - The lines of one key are stored in the order of the file.

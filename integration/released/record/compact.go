@@ -1,0 +1,46 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/op"
+)
+
+// This file writes what release 1.1.0 does not have. Inline collections need no commands of their own.
+
+// fillPartsAndFlushes writes strings in pages, edits, absolute deadlines, transient keys and a flush.
+func (c *cluster) fillPartsAndFlushes(name string) {
+	conn := c.dial("n2")
+	defer conn.Close()
+	conn.do("SETBIT", name+"sparse", "2000000", "1")
+	conn.do("EVAL", "redis.call('SETBIT', KEYS[1], 7, 1) return redis.call('APPEND', KEYS[1], 'end')", "1", name+"sparse")
+	conn.do("SET", name+"edited", strings.Repeat("text", 2000))
+	conn.do("EVAL", "redis.call('SETRANGE', KEYS[1], 4, 'a') return redis.call('SETRANGE', KEYS[1], 7000, 'b')", "1", name+"edited")
+	conn.do("SET", name+"absolute", "later", "PXAT", fmt.Sprint(time.Now().Add(century/2).UnixMilli()))
+	conn.do("EVAL", "redis.call('SET', KEYS[1], 1) return redis.call('DEL', KEYS[1])", "1", name+"transient")
+	conn.do("SADD", name+"integers", "1", "-20", "300000")
+	conn.do("SELECT", "2")
+	conn.do("EVAL", "for i = 1, 1500 do redis.call('SET', KEYS[1] .. i, '') end", "1", name)
+	conn.do("FLUSHDB")
+}
+
+// noRecords is the view of a string without a media type.
+type noRecords struct{ op.View }
+
+func (noRecords) Lookup([]byte) (op.Record, bool) { return op.Record{}, false }
+
+// fillUndone writes as an undo does: a small key at once, and a large one in pieces.
+func (c *cluster) fillUndone(ctx context.Context, name string) {
+	small := []byte(name + "undone")
+	large := []byte(name + "uploaded")
+	image := op.ImageOf(noRecords{}, small, op.Record{Value: []byte("as before")})
+	must(c.client.Ask(ctx, op.Replace{Key: small, Image: image}, client.Fresh))
+	must(c.client.Ask(ctx, op.Upload{Key: large, Piece: image}, client.Fresh))
+	must(c.client.Ask(ctx, op.Replace{Key: large, Pieces: 1, Sum: xxhash.Sum64(image)}, client.Fresh))
+}

@@ -1,0 +1,9 @@
+package workload
+
+import (
+	"testing"
+
+	"github.com/ringraft/ringraft/integration/testkit/suite"
+)
+
+func TestMain(m *testing.M) { suite.Main(m) }

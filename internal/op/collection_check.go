@@ -1,0 +1,83 @@
+package op
+
+import "github.com/ringraft/ringraft/internal/data/collection"
+
+// The limits of commands on elements.
+
+// since returns the feature level that a command came with.
+func since(verb *collection.Verb) uint64 {
+	switch {
+	case verb.Type == collection.Any:
+		return Contents
+	case verb.Type == collection.Queue:
+		return Queues
+	case verb.Type == collection.Text:
+		return Bitmaps
+	case verb.EndsFields():
+		return FieldEnds
+	case verb.HeedsGroups():
+		return LikeRedis
+	}
+	return Collections
+}
+
+func checkElement(key, name []byte, args [][]byte, writes bool, l Limits) *Error {
+	if err := l.CheckKey(key); err != nil {
+		return err
+	}
+	verb := collection.Find(name)
+	if verb != nil && (verb.Type == collection.Queue) != (KindOf(key) == QueueKind) {
+		return Invalid("name", "%.40q is no command for this key: queues have their own", name)
+	}
+	return checkCommand(verb, name, args, writes, l)
+}
+
+// checkCommand checks the command with a name. verb is nil if there is none.
+func checkCommand(verb *collection.Verb, name []byte, args [][]byte, writes bool, l Limits) *Error {
+	if verb == nil || verb.Writes() != writes {
+		return Invalid("name", "%.40q is no such command", name)
+	}
+	if len(args) > MaxArguments {
+		return Invalid("args", "are %d; the limit is %d. Send several commands", len(args), MaxArguments)
+	}
+	if n := bytesOf(args); n > MaxValueLimit && !l.TakesLongValues() {
+		return Invalid("args", "have %d bytes; the limit is %d. Send several commands", n, MaxValueLimit)
+	}
+	if err := checkArguments(verb, args, l); err != nil {
+		return err
+	}
+	if err := verb.Check(args); err != nil {
+		return failed(err)
+	}
+	return checkReach(verb, args, l.MaxString())
+}
+
+// checkArguments checks the feature level of a command, and the size of each element. An entry of a stream is one element, and so is a job.
+func checkArguments(verb *collection.Verb, args [][]byte, l Limits) *Error {
+	if level := since(verb); !l.has(level) {
+		return l.takes(&Spec{Name: verb.Name, Since: level})
+	}
+	if err := verb.CheckNamesWithin(args, max(l.MaxElement(), MaxValueLimit)); err != nil {
+		return Invalid("args", "%v", err)
+	}
+	n := bytesOf(args)
+	if n <= l.MaxValue {
+		return nil
+	}
+	if verb.Type == collection.Queue || !l.facts().LargeTransactions {
+		return Invalid("args", "have %d bytes; the limit is %d (setting max-value-bytes)", n, l.MaxValue)
+	}
+	limit := l.MaxElement()
+	if verb.Name == "stream|copy" {
+		limit = l.maxStreamEntry()
+	}
+	for _, arg := range args {
+		if len(arg) > limit {
+			return Invalid("args", "one has %d bytes; the limit is %d%s", len(arg), limit, l.Remedy())
+		}
+	}
+	if (verb.Name == "xadd" || verb.Name == "stream|add") && n > l.maxStreamEntry() {
+		return Invalid("args", "have %d bytes; the limit is %d%s", n, l.maxStreamEntry(), l.Remedy())
+	}
+	return nil
+}

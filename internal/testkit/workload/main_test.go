@@ -1,9 +1,0 @@
-package workload
-
-import (
-	"testing"
-
-	"github.com/ringraft/ringraft/internal/testkit/suite"
-)
-
-func TestMain(m *testing.M) { suite.Main(m) }

@@ -1,0 +1,155 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/op"
+)
+
+// This file reads and changes single elements of collections. A name can have megabytes, so a request identifies an element by its page
+// and a digest. A write fails if that element has changed. Changes of other elements do not matter.
+
+const (
+	elementsAtOnce = 50
+	// A table shows the first previewBytes of each cell, and the first previewCells of a stream's entry.
+	previewBytes = 256
+	previewCells = 1 + 2*100
+)
+
+// element is a row of cells: a field and its value, an index and its value, a member, a member and its score, or the ID of an entry with
+// its fields and values.
+type element [][]byte
+
+func (e element) name() string { return string(e[0]) }
+
+// answers is the condition that a command still returns the second cell for the name.
+func (e element) answers(command string) client.WriteOption {
+	return client.IfAnswer(string(e[1]), command, e.name())
+}
+
+func (e element) digest() string {
+	sum := sha256.New()
+	for _, cell := range e {
+		fmt.Fprintf(sum, "%d:", len(cell))
+		sum.Write(cell)
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:16])
+}
+
+type elementLine struct {
+	Digest  string    `json:"digest"`
+	Cells   []excerpt `json:"cells"`
+	Omitted int       `json:"omitted,omitempty"` // cells
+}
+
+func (e element) line() elementLine {
+	line := elementLine{Digest: e.digest(), Omitted: max(0, len(e)-previewCells)}
+	for _, cell := range e[:len(e)-line.Omitted] {
+		line.Cells = append(line.Cells, excerptOf(cell, 0, previewBytes))
+	}
+	return line
+}
+
+// readPage returns the elements that the parameter from or find asks for.
+func readPage(ctx context.Context, c collection, r *http.Request) (page, error) {
+	for count := elementsAtOnce; ; count /= 7 { // 50, 7, 1: an answer with many large elements is refused
+		p, err := c.page(ctx, r.FormValue("from"), r.FormValue("find"), count)
+		if count == 1 || !errors.Is(err, op.ErrRefused) {
+			return p, err
+		}
+	}
+}
+
+// shownElement reads a page again, and returns the element with the request's digest.
+func shownElement(ctx context.Context, k record, r *http.Request) (collection, element, error) {
+	c, err := k.as(r.FormValue("type"))
+	if err != nil {
+		return nil, nil, err
+	}
+	p, err := readPage(ctx, c, r)
+	for _, e := range p.elements {
+		if e.digest() == r.FormValue("digest") {
+			return c, e, nil
+		}
+	}
+	return nil, nil, cmp.Or(err, errChanged)
+}
+
+// cell answers with a page of one cell.
+func (d *Dashboard) cell(out http.ResponseWriter, r *http.Request) {
+	d.askKey(out, r, func(ctx context.Context, k record) (any, error) {
+		_, e, err := shownElement(ctx, k, r)
+		if err != nil {
+			return nil, err
+		}
+		cell, badCell := number(r, "cell", len(e)-1)
+		offset, badOffset := number(r, "offset", len(e[cell]))
+		return excerptOf(e[cell], offset, shownBytes), cmp.Or(badCell, badOffset)
+	})
+}
+
+// putElement replaces a page of an element's last cell.
+func (d *Dashboard) putElement(out http.ResponseWriter, r *http.Request) {
+	d.changeKey(out, r, func(ctx context.Context, k record, body []byte) error {
+		c, e, err := shownElement(ctx, k, r)
+		if err != nil {
+			return err
+		}
+		edited, err := splice(r, e[len(e)-1], body)
+		if err != nil {
+			return err
+		}
+		return c.edit(ctx, e, string(edited))
+	})
+}
+
+func (d *Dashboard) removeElement(out http.ResponseWriter, r *http.Request) {
+	d.changeKey(out, r, func(ctx context.Context, k record, _ []byte) error {
+		c, e, err := shownElement(ctx, k, r)
+		if err != nil {
+			return err
+		}
+		return c.remove(ctx, e)
+	})
+}
+
+// addElement takes the cells as a JSON list in base64, without the index of a list and the ID of an entry.
+func (d *Dashboard) addElement(out http.ResponseWriter, r *http.Request) {
+	d.changeKey(out, r, func(ctx context.Context, k record, body []byte) error {
+		add, err := addition(k, r.FormValue("type"), body)
+		if err != nil {
+			return err
+		}
+		// A key that has expired must not come back without its time to live.
+		res, err := k.client.Do(ctx, add, client.IfPresent())
+		if err == nil && res.Number == 0 && len(res.Value.Bytes) == 0 {
+			return errExists
+		}
+		return err
+	})
+}
+
+// addition returns the command that adds the element in body.
+func addition(k record, typeName string, body []byte) (client.Op, error) {
+	c, err := k.as(typeName)
+	if err != nil {
+		return client.Op{}, err
+	}
+	var e element
+	if json.Unmarshal(body, &e) != nil || len(e) == 0 {
+		return client.Op{}, op.Invalid("body", "is not an element of a %s: send its cells as a JSON list in base64", typeName)
+	}
+	cells := make([]string, len(e))
+	for i, cell := range e {
+		cells[i] = string(cell)
+	}
+	return c.add(cells), nil
+}

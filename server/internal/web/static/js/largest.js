@@ -1,0 +1,42 @@
+// The largest keys of all databases, merged from the parts of a scan. See server/internal/web/largest.go.
+
+import { ask } from "./api.js";
+import { decode, escaped } from "./bytes.js";
+import { $, control, make, rows, say, tag } from "./dom.js";
+import { clock, percent, period, size } from "./format.js";
+import { link } from "./route.js";
+
+/** @typedef {import("./bytes.js").Encoded & {db: number, type: string, memory: number, ttl_ms: number}} LargeKey */
+
+const shown = 20; // as many as a part has
+
+/** The scan ends when the page is left. @param {AbortSignal} left */
+export async function findLargest(left) {
+  control("find-largest").disabled = true;
+  say($("largest-state"), "Scanning …");
+  await scan(left).catch((e) => say($("largest-state"), e));
+  control("find-largest").disabled = false;
+}
+
+/** @param {AbortSignal} left */
+async function scan(left) {
+  /** @type {LargeKey[]} */
+  let keys = [];
+  let cursor = "";
+  do {
+    /** @type {{keys: LargeKey[], next: string, scanned: number}} */
+    const part = await ask("keys/largest", { cursor });
+    keys = [...keys, ...part.keys].sort((a, b) => b.memory - a.memory).slice(0, shown);
+    cursor = part.next;
+    rows("largest", keys.map(keyRow));
+    $("largest-table").hidden = keys.length === 0;
+    say($("largest-state"), `${percent(part.scanned)} of the cluster scanned at ${clock(Date.now())}`);
+  } while (cursor && !left.aborted);
+}
+
+/** @param {LargeKey} large */
+function keyRow(large) {
+  const key = escaped(decode(large));
+  const name = make("a", { class: "code", href: link("keys", { db: large.db, key }) }, key || "(empty name)");
+  return [name, String(large.db), tag(large.type, large.type), size(large.memory), period(large.ttl_ms)];
+}

@@ -1,0 +1,203 @@
+// Package web is the dashboard of a cluster: a page in the browser that shows how the cluster is, and lets people look at keys and work. The
+// page is in static, without a build step. It loads nothing from elsewhere.
+package web
+
+import (
+	"context"
+	"embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/transport/caller"
+)
+
+//go:embed static
+var static embed.FS
+
+const (
+	// beat is the time between two states that a page gets.
+	beat = time.Second
+	// askTime limits how long the cluster may take for an answer.
+	askTime = 4 * time.Second
+	// lifeTime is how long a page gets states before it must connect again.
+	lifeTime = 10 * time.Minute
+	// asksAtOnce is how many requests for keys, values and work are served at the same time. So their memory is limited.
+	asksAtOnce = 4
+	// maxValue is how many bytes the body of a write may have.
+	maxValue = 1 << 20
+)
+
+// Config configures a [Dashboard]. All fields but History are required.
+type Config struct {
+	Cluster *caller.Caller
+	// State returns what the page shows, as a document for JSON.
+	State func(ctx context.Context) any
+	// History returns the samples for the charts after a time in ms since the Unix epoch, as a list for JSON.
+	History func(after int64) any
+}
+
+// Dashboard serves the page and its data. The user of a request is in its context, see [access.With].
+type Dashboard struct {
+	cfg   Config
+	mux   *http.ServeMux
+	asks  chan struct{} // has an element for each request that asks the cluster
+	scans int           // scansAtOnce, or fewer in tests
+
+	mu    sync.Mutex // held while the cluster is asked, so many pages cost as much as one
+	asked time.Time
+	state []byte
+}
+
+// New returns a dashboard.
+func New(cfg Config) *Dashboard {
+	d := &Dashboard{cfg: cfg, mux: http.NewServeMux(), asks: make(chan struct{}, asksAtOnce), scans: scansAtOnce}
+	files, err := fs.Sub(static, "static")
+	if err != nil {
+		panic(err) // the directory is part of the program
+	}
+	d.mux.Handle("GET /", http.FileServerFS(files))
+	d.mux.HandleFunc("GET /live", d.live)
+	d.mux.HandleFunc("GET /history", d.history)
+	d.mux.HandleFunc("GET /keys", d.keys)
+	d.mux.HandleFunc("GET /keys/sorted", d.sortedKeys)
+	d.mux.HandleFunc("GET /keys/largest", d.largestKeys)
+	d.mux.HandleFunc("GET /value", d.value)
+	d.mux.HandleFunc("PUT /value", writes(d.put))
+	d.mux.HandleFunc("DELETE /value", writes(d.remove))
+	d.mux.HandleFunc("POST /value", writes(d.create))
+	d.mux.HandleFunc("PUT /ttl", writes(d.expire))
+	d.mux.HandleFunc("GET /element", d.cell)
+	d.mux.HandleFunc("POST /element", writes(d.addElement))
+	d.mux.HandleFunc("PUT /element", writes(d.putElement))
+	d.mux.HandleFunc("DELETE /element", writes(d.removeElement))
+	d.mux.HandleFunc("GET /work", d.work)
+	d.mux.HandleFunc("PUT /queue", writes(d.pause))
+	d.mux.HandleFunc("POST /jobs", writes(d.retryJobs))
+	d.mux.HandleFunc("DELETE /jobs", writes(d.removeJob))
+	d.mux.HandleFunc("POST /saga", writes(d.retrySaga))
+	return d
+}
+
+func (d *Dashboard) ServeHTTP(out http.ResponseWriter, r *http.Request) {
+	h := out.Header()
+	h.Set("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'")
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("Cache-Control", "no-cache")
+	d.mux.ServeHTTP(out, r)
+}
+
+// live sends the state again and again, as Server-Sent Events.
+func (d *Dashboard) live(out http.ResponseWriter, r *http.Request) {
+	control := http.NewResponseController(out)
+	out.Header().Set("Content-Type", "text/event-stream")
+	ctx, cancel := context.WithTimeout(r.Context(), lifeTime)
+	defer cancel()
+	for ctx.Err() == nil {
+		_ = control.SetWriteDeadline(time.Now().Add(askTime + beat)) // an error shows at the write
+		if _, err := fmt.Fprintf(out, "data: %s\n\n", d.newest(ctx)); err != nil || control.Flush() != nil {
+			return
+		}
+		select {
+		case <-time.After(beat):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// newest returns the state, at most half a beat old.
+func (d *Dashboard) newest(ctx context.Context) []byte {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if time.Since(d.asked) > beat/2 {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTime)
+		defer cancel()
+		state, err := json.Marshal(d.cfg.State(ctx))
+		if err != nil {
+			panic(err) // numbers and strings can always be encoded
+		}
+		d.state, d.asked = state, time.Now()
+	}
+	return d.state
+}
+
+// writes serves only requests from the page itself: no other site can set this header.
+func writes(serve http.HandlerFunc) http.HandlerFunc {
+	return func(out http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Ringraft-Dashboard") == "" {
+			http.Error(out, "the header Ringraft-Dashboard is missing", http.StatusForbidden)
+			return
+		}
+		serve(out, r)
+	}
+}
+
+// ask calls do with a client that has the rights of the request's user, and answers with the document
+// or the error. If too many requests use the cluster already, it waits.
+func (d *Dashboard) ask(out http.ResponseWriter, r *http.Request, limit time.Duration, do func(context.Context, *client.Client) (any, error)) {
+	ctx, cancel := context.WithTimeout(caller.WithoutTouch(r.Context()), limit)
+	defer cancel()
+	select {
+	case d.asks <- struct{}{}:
+	case <-ctx.Done():
+		http.Error(out, "too many concurrent requests; try again", http.StatusServiceUnavailable)
+		return
+	}
+	doc, err := func() (any, error) {
+		defer func() { <-d.asks }() // others need not wait until the answer is read
+		return do(ctx, client.Within(d.cfg.Cluster, new(caller.Seen), access.In(ctx)))
+	}()
+	answer(out, doc, err)
+}
+
+func answer(out http.ResponseWriter, doc any, err error) {
+	if err != nil {
+		http.Error(out, messageOf(err), statusOf(err))
+		return
+	}
+	out.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(out).Encode(doc) // if it fails, the client is gone
+}
+
+// history answers with the samples of the load after a time.
+func (d *Dashboard) history(out http.ResponseWriter, r *http.Request) {
+	after, err := number(r, "after", int64(math.MaxInt64))
+	var samples any = []any{}
+	if d.cfg.History != nil {
+		samples = d.cfg.History(after)
+	}
+	answer(out, samples, err)
+}
+
+// messageOf leaves out the place in a transaction, since the user has written none.
+func messageOf(err error) string {
+	if e, ok := errors.AsType[*op.Error](err); ok && strings.HasPrefix(e.Field, "then[") {
+		return e.Message
+	}
+	return err.Error()
+}
+
+func statusOf(err error) int {
+	switch {
+	case errors.Is(err, op.ErrNotFound):
+		return http.StatusNotFound
+	case errors.Is(err, op.ErrForbidden):
+		return http.StatusForbidden
+	case errors.Is(err, client.ErrConditionNotMet), errors.Is(err, op.ErrConflict), errors.Is(err, client.ErrBusy), errors.Is(err, errChanged), errors.Is(err, errExists):
+		return http.StatusConflict
+	case errors.Is(err, op.ErrUnavailable):
+		return http.StatusServiceUnavailable
+	case errors.Is(err, op.ErrUnknownOutcome):
+		return http.StatusGatewayTimeout
+	}
+	return http.StatusBadRequest
+}

@@ -1,0 +1,192 @@
+// Package admin has the commands that inspect and configure a server: INFO, CONFIG, ACL, CLIENT, COMMAND, SLOWLOG, LATENCY and HOTKEYS. It
+// also records the commands of all connections for them.
+package admin
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/net/reqlog"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/server/resp/internal/command"
+	"github.com/ringraft/ringraft/server/resp/internal/keyspace"
+	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/server/resp/internal/session"
+	"github.com/ringraft/ringraft/server/resp/internal/stats"
+	"github.com/ringraft/ringraft/server/resp/internal/tracking"
+	"github.com/ringraft/ringraft/server/resp/internal/wire"
+	"github.com/ringraft/ringraft/server/startup"
+	"github.com/ringraft/ringraft/transport/caller"
+	"github.com/ringraft/ringraft/transport/certs"
+)
+
+// KeepAliveIdle is how long a client may be silent before the system checks the connection, like Redis's tcp-keepalive.
+const KeepAliveIdle = 300 * time.Second
+
+// Node is what these commands need from their node. resp.Node documents the methods.
+type Node interface {
+	ID() string
+	Starting() error
+}
+
+// Config is the parts of a server that these commands show or change. All fields but Dump and ACLFile are required.
+type Config struct {
+	Node        Node
+	Cluster     *caller.Caller
+	Version     string
+	Standalone  bool
+	IdleTimeout time.Duration // until CONFIG SET changes it
+
+	Users    *access.Directory
+	Requests *reqlog.Log
+	Places   *stream.Places
+	Settings SettingStore
+	Catalog  *command.Catalog
+	Stats    *stats.Counters
+	Broker   *pubsub.Broker
+	Tracked  *tracking.Table
+	Census   *session.Census
+	Memory   *budget.Budget // for clients; may be nil
+
+	Clients     func() []*Client
+	Connections func() int // their number
+	CountKeys   func(*session.Session) (keyspace.Counts, error)
+	StatusOf    func(ctx context.Context, node string) op.NodeStatus
+	Replication func(*session.Session) []string // the lines of INFO replication
+
+	Dump        startup.Dump
+	ACLFile     startup.ACLFile
+	AllChannels bool // new users get them
+	Directives  startup.Directives
+	Logger      *slog.Logger
+	Background  func(work func(context.Context)) // runs work until the server stops
+}
+
+// Server is the administrative state of a server.
+type Server struct {
+	Config
+	started     time.Time
+	idleSeconds atomic.Int64
+	denials     denials
+	saves       saves
+	limit       atomic.Pointer[recordLimit]
+	memory      processMemory
+	traffic     atomic.Pointer[traffic] // the last session of HOTKEYS; nil: there is none
+}
+
+// NewServer returns a server with the settings that CONFIG SET has saved.
+func NewServer(cfg Config) *Server {
+	s := &Server{Config: cfg, started: time.Now()}
+	s.idleSeconds.Store(int64(cfg.IdleTimeout / time.Second))
+	s.loadSettings()
+	return s
+}
+
+// Uptime is the clock of command.Request.Begun. It is cheaper than the time of day.
+func (s *Server) Uptime() time.Duration { return time.Since(s.started) }
+
+// Zone returns the node's zone, or "".
+func (s *Server) Zone() string {
+	node, _ := s.Cluster.Map().Node(s.Node.ID())
+	return node.Zone
+}
+
+// IdleLimit returns how long a connection may send no command. 0 is no limit.
+func (s *Server) IdleLimit() time.Duration { return time.Duration(s.idleSeconds.Load()) * time.Second }
+
+// SetIdleTimeout changes that limit for all connections, including those that are idle now.
+func (s *Server) SetIdleTimeout(seconds int64) {
+	s.idleSeconds.Store(seconds)
+	for _, c := range s.Clients() {
+		c.RestartIdle()
+	}
+}
+
+// Profiles reports whether HOTKEYS needs each command to be recorded by itself.
+func (s *Server) Profiles() bool { return s.traffic.Load().runs() }
+
+// Mode is how a server describes itself. Some clients choose their own mode by it.
+type Mode struct {
+	Name             string
+	inInfo, inConfig string // whether the cluster is enabled
+}
+
+// Standalone reports whether the client sees one Redis, and not a node of a Redis Cluster.
+func (c *Client) Standalone() bool { return c.Server.Standalone && !c.Session.ClusterPort }
+
+// Mode returns that of the client's port.
+func (c *Client) Mode() Mode {
+	if c.Standalone() {
+		return Mode{"standalone", "0", "no"}
+	}
+	return Mode{"cluster", "1", "yes"}
+}
+
+// Client is a connection as these commands see it. Any goroutine may call its functions.
+type Client struct {
+	Server  *Server
+	Session *session.Session
+	Socket  net.Conn
+
+	Unsent      func() int // bytes of replies
+	LastActive  func() time.Time
+	RestartIdle func() // applies a new idle timeout
+	Close       func()
+}
+
+// Handler runs a command, and writes its reply.
+type Handler func(c *Client, q command.Request, r *wire.Reply) error
+
+// Subcommand is a row in the table of a container, such as CLIENT.
+type Subcommand struct {
+	Name  string
+	Arity int // the number of arguments, with both names
+	Serve Handler
+}
+
+// UserName returns the name of the connection's user, as Redis has it.
+func (c *Client) UserName() string {
+	return cmp.Or(c.Session.Label().User, certs.OriginOf(c.Socket).User, session.DefaultUser)
+}
+
+// Record passes a command that has ended to the slow log and to HOTKEYS. See pipeline.Client.
+func (c *Client) Record(q *command.Request, queued []command.Request, ended time.Duration, size int, stages op.Stages) {
+	took := ended - q.Begun
+	log := time.Duration(stages.Log) * time.Microsecond
+	c.noteSlow(q, queued, took, log, time.Duration(stages.Apply)*time.Microsecond)
+	if t := c.Server.traffic.Load(); t != nil {
+		t.note(effort{took - log, int64(size)}, q.KeyArgs()...)
+	}
+}
+
+// do executes an operation with the client's rights.
+func (c *Client) do(ctx context.Context, o op.Op) op.Result {
+	if ctx.Err() != nil {
+		return op.Fail(op.Unavailable(wire.Overdue))
+	}
+	return c.Server.Cluster.Do(ctx, o, c.Session.Options)
+}
+
+// Require refuses a subcommand, unless the user may do everything, or has rules that allow it as one of the category admin.
+func Require(u *access.User, q command.Request) error {
+	if u.MayAll() || q.In("admin") && q.AllowedBy(u.Commands()) {
+		return nil
+	}
+	return wire.NoPermission(access.Admin)
+}
+
+func forAdmins(serve Handler) Handler {
+	return func(c *Client, q command.Request, r *wire.Reply) error {
+		if err := Require(c.Session.User(), q); err != nil {
+			return err
+		}
+		return serve(c, q, r)
+	}
+}

@@ -1,0 +1,86 @@
+package command
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+	"strconv"
+
+	"github.com/ringraft/ringraft/server/resp/internal/exec"
+)
+
+// The keyspace event "keymiss" is about reads, which the log does not have. So while somebody may hear it, the executor runs all reads,
+// and publishes it.
+
+// MissEvents is the class of that event.
+const MissEvents = "m"
+
+// lookUpSources counts the keys that a command reads, and publishes the event for each missing one.
+func (t *Tx) lookUpSources(q *Request) {
+	for _, key := range q.sourceKeys() {
+		t.Trim()
+		exists := t.lookUpSource(q, key)
+		t.Reads.Note(exists)
+		if exists || !t.TellsOf(MissEvents) || q.Name == "object" {
+			continue
+		}
+		for channel, message := range EventMessages(t.TellsOf, key, "keymiss") {
+			t.Publish(exec.Message{Channel: channel, Message: message, Miss: true, Slot: t.SlotHash().SlotOf(key)})
+		}
+	}
+}
+
+func (t *Tx) lookUpSource(q *Request, key []byte) (exists bool) {
+	if q.Use == NoUse || q.Lookup == LookUpStat || q.Lookup == LookUpCount {
+		return t.Exists(key)
+	}
+	return t.ExpectValue(key)
+}
+
+// sourceKeys returns the keys that Redis looks up for reading.
+func (q *Request) sourceKeys() [][]byte {
+	if q.Has(ReadOnly) && q.Keys == OneKey {
+		return q.Args[:1]
+	}
+	switch q.Name {
+	case "memory":
+		return nil
+	case "pfmerge":
+		return q.Args
+	case "getset", "getdel", "getex", "copy", "sort", "georadius", "georadiusbymember":
+		return q.Args[:1]
+	case "sunionstore", "sinterstore", "sdiffstore", "zunionstore", "zinterstore", "zdiffstore", "zrangestore", "geosearchstore", "bitop":
+		return q.KeyArgs()[1:]
+	case "set":
+		if q.setReturnsOld() {
+			return q.Args[:1]
+		}
+	}
+	if q.Has(ReadOnly) && !q.Has(Script) {
+		return q.KeyArgs()
+	}
+	return nil
+}
+
+// setReturnsOld reports whether a SET has the option GET.
+func (q *Request) setReturnsOld() bool {
+	if !slices.ContainsFunc(q.Args[2:], func(arg []byte) bool { return is(arg, "get") }) {
+		return false
+	}
+	o, _, err := parseSet(*q)
+	return err == nil && o.get
+}
+
+// EventMessages ranges over the channels and messages of a keyspace event.
+func EventMessages(tellsOf func(letters string) bool, key []byte, event string) iter.Seq2[[]byte, []byte] {
+	db, name := DBOf(key)
+	at := "@" + strconv.Itoa(int(db)) + "__:"
+	return func(yield func(channel, message []byte) bool) {
+		if tellsOf("K") && !yield([]byte("__keyspace"+at+string(name)), []byte(event)) {
+			return
+		}
+		if tellsOf("E") {
+			yield([]byte("__keyevent"+at+event), bytes.Clone(name))
+		}
+	}
+}

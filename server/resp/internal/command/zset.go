@@ -1,0 +1,289 @@
+package command
+
+import (
+	"bytes"
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/reuse"
+	"github.com/ringraft/ringraft/server/resp/internal/wire"
+)
+
+func sortedCommands() []Spec {
+	return withElements(collection.Sorted, []Spec{
+		{Name: "zadd", check: checkScores, Notify: notifyAdded},
+		{Name: "zincrby", check: func(args [][]byte) error { return checkScore(&args[0]) }, Event: "zincr"},
+		{Name: "zpopmin", Flags: TakesCount},
+		{Name: "zpopmax", Flags: TakesCount},
+		{Name: "zremrangebyrank", Flags: Unbounded},
+		{Name: "zremrangebyscore", Flags: Unbounded, check: shortenBounds},
+		{Name: "zcount", check: shortenBounds},
+		{Name: "zrangebyscore", check: shortenBounds},
+		{Name: "zrevrangebyscore", check: shortenBounds},
+		{Name: "zrange", check: shortenRange},
+		{Name: "zrank", check: atMost(2, wire.ErrArity("zrank"))},
+		{Name: "zrevrank", check: atMost(2, wire.ErrArity("zrevrank"))},
+		{Name: "zremrangebylex", Flags: Unbounded},
+		{Name: "zrandmember", check: checkRandom},
+		{Name: "zscan", Arity: -3, Op: opScan},
+		{Name: "zmpop", Arity: -4, Flags: Write | MovableKeys, Counted: 1, Run: runPop, Summary: "Pops members from the first sorted set that has any."},
+		{Name: "bzpopmin", Arity: -3, Flags: waits | Fast, Keys: butLast, Run: runPop, Summary: "Pops the member with the lowest score, and waits for one."},
+		{Name: "bzpopmax", Arity: -3, Flags: waits | Fast, Keys: butLast, Run: runPop, Summary: "Pops the member with the highest score, and waits for one."},
+		{Name: "bzmpop", Arity: -5, Flags: Write | Blocking | MovableKeys, Counted: 2, Run: runPop, Summary: "Pops members from the first sorted set that has any, and waits for one."},
+		{Name: "zunion", Arity: -3, Flags: movable, Counted: 1, Run: runSorted, Summary: "Returns the union of sorted sets."},
+		{Name: "zinter", Arity: -3, Flags: movable, Counted: 1, Run: runSorted, Summary: "Returns the intersection of sorted sets."},
+		{Name: "zdiff", Arity: -3, Flags: movable, Counted: 1, Run: runSorted, Summary: "Returns the difference of sorted sets."},
+		{Name: "zintercard", Arity: -3, Flags: movable, Counted: 1, Run: runSorted, Summary: "Counts the members of the intersection of sorted sets."},
+		{Name: "zunionstore", Arity: -4, Flags: combiningInto | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the union of sorted sets."},
+		{Name: "zinterstore", Arity: -4, Flags: combiningInto | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the intersection of sorted sets."},
+		{Name: "zdiffstore", Arity: -4, Flags: combiningInto | MovableKeys, Keys: OneKey, Counted: 2, Run: runSorted, Summary: "Stores the difference of sorted sets."},
+		{Name: "zrangestore", Arity: -5, Flags: combiningInto, Keys: twoKeys, Run: runRangeStore, Summary: "Stores a range of members of a sorted set."},
+	})
+}
+
+// checkScores is for ZADD.
+func checkScores(args [][]byte) error {
+	for len(args) > 0 && !isPlainScore(args[0]) && isOptionOfAdd(args[0]) {
+		args = args[1:]
+	}
+	for i := 0; len(args)%2 == 0 && i < len(args); i += 2 {
+		if err := checkScore(&args[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// notifyAdded is for ZADD. It answers with a score only if it has the option INCR.
+func notifyAdded(t *Tx, o op.Element) func(op.Result, bool) {
+	return func(res op.Result, changed bool) {
+		t.notifyIf(changed && res.Found, o, "zincr")
+		t.notifyIf(changed && !res.Found, o, "zadd")
+	}
+}
+
+func isOptionOfAdd(arg []byte) bool {
+	switch strings.ToLower(string(arg)) {
+	case "nx", "xx", "gt", "lt", "ch", "incr":
+		return true
+	}
+	return false
+}
+
+// longNumber is the length in bytes beyond which operations read no number. The rows of their commands shorten it first.
+const longNumber = 256
+
+// shortenBounds is for commands whose first two arguments are a range of scores. It rewrites long and hexadecimal ones.
+func shortenBounds(args [][]byte) error {
+	for i, bound := range args[:2] {
+		if len(bound) <= longNumber && !bytes.ContainsAny(bound, "xX") {
+			continue
+		}
+		digits := bytes.TrimPrefix(bound, []byte("("))
+		if n, ok := parseScore(digits); ok {
+			args[i] = number.AppendScore(bytes.Clone(bound[:len(bound)-len(digits)]), n)
+		}
+	}
+	return nil
+}
+
+// shortenRange is for ZRANGE.
+func shortenRange(args [][]byte) error {
+	if slices.ContainsFunc(args[2:], func(option []byte) bool { return is(option, "byscore") }) {
+		return shortenBounds(args)
+	}
+	return nil
+}
+
+// isPlainScore reports whether an argument is short, and has no letters.
+func isPlainScore(arg []byte) bool {
+	return len(arg) <= longNumber && !slices.ContainsFunc(arg, func(b byte) bool { return b > '9' })
+}
+
+// checkScore refuses numbers that are too large, and writes hexadecimal and long ones as others.
+func checkScore(arg *[]byte) error {
+	if isPlainScore(*arg) {
+		return nil
+	}
+	digits := bytes.ToLower(bytes.TrimLeft(*arg, "+-"))
+	hexadecimal := bytes.HasPrefix(digits, []byte("0x"))
+	if !hexadecimal && len(*arg) <= longNumber && !bytes.Contains(digits, []byte("e")) {
+		return nil
+	}
+	text := string(*arg)
+	if hexadecimal && !bytes.Contains(digits, []byte("p")) {
+		text += "p0"
+	}
+	n, err := strconv.ParseFloat(text, 64)
+	switch {
+	case errors.Is(err, strconv.ErrRange):
+		return wire.ErrNotFloat
+	case err == nil && !math.IsNaN(n) && (hexadecimal || len(text) > longNumber):
+		*arg = number.AppendScore(nil, n)
+	}
+	return nil
+}
+
+// parseScore reads a number in all forms that Redis takes.
+func parseScore(arg []byte) (float64, bool) {
+	if checkScore(&arg) != nil {
+		return 0, false
+	}
+	return number.ParseScore(arg)
+}
+
+func runSorted(t *Tx, q Request, r *wire.Reply) error {
+	args := q.Args[q.Counted-1:]
+	n, ok := number.ParseInteger(args[0])
+	switch {
+	case !ok:
+		return wire.ErrNotInteger
+	case n < 1:
+		return wire.Error("ERR at least 1 input key is needed for '" + q.Name + "' command")
+	case n > int64(len(args)-1):
+		return wire.ErrSyntax
+	}
+	x := combination{kind: q.kindOf(), keys: args[1 : 1+n], aggregate: addScores}
+	if err := x.options(q, args[1+n:]); err != nil {
+		for _, key := range x.keys { // a wrong type is told first
+			if _, wrong := t.Typed(key, "zset", "set"); wrong != nil {
+				return wrong
+			}
+		}
+		return err
+	}
+	if q.Name == "zintercard" {
+		return x.count(t, true, r)
+	}
+	reader := newSetReader(t)
+	defer reader.release()
+	found, err := x.in(reader, true)
+	switch {
+	case err != nil:
+		return err
+	case q.Counted == 2:
+		return reader.replaceSorted(q, found, r)
+	case x.scores:
+		renderScored(r, found)
+	default:
+		r.Array(len(found))
+		for _, e := range found {
+			r.Bulk(e.member)
+		}
+	}
+	return nil
+}
+
+// options reads what follows the keys.
+func (x *combination) options(q Request, rest [][]byte) error {
+	counts, merges := q.Name == "zintercard", x.kind != "diff" && q.Name != "zintercard"
+	for len(rest) > 0 {
+		option := strings.ToLower(string(rest[0]))
+		switch rest = rest[1:]; {
+		case option == "weights" && merges && len(rest) >= len(x.keys):
+			x.weights = make([]float64, len(x.keys))
+			for i := range x.weights {
+				var ok bool
+				if x.weights[i], ok = parseScore(rest[i]); !ok {
+					return wire.Error("ERR weight value is not a float")
+				}
+			}
+			rest = rest[len(x.keys):]
+		case option == "aggregate" && merges && len(rest) > 0:
+			x.aggregate = map[string]func(a, b float64) float64{"sum": addScores, "count": addScores, "min": leastScore, "max": greatestScore}[strings.ToLower(string(rest[0]))]
+			x.counts = is(rest[0], "count")
+			if x.aggregate == nil {
+				return wire.ErrSyntax
+			}
+			rest = rest[1:]
+		case option == "withscores" && !counts && q.Counted == 1:
+			x.scores = true
+		case option == "limit" && counts && len(rest) > 0:
+			var ok bool
+			if x.limit, ok = number.ParseInteger(rest[0]); !ok || x.limit < 0 {
+				return errLimitNegative
+			}
+			rest = rest[1:]
+		default:
+			return wire.ErrSyntax
+		}
+	}
+	return nil
+}
+
+// renderScored appends members with their scores, as Reply.Pairs does.
+func renderScored(r *wire.Reply, set []scored) {
+	if r.Proto < 3 {
+		r.Array(2 * len(set))
+	} else {
+		r.Array(len(set))
+	}
+	var score []byte
+	for _, e := range set {
+		if r.Proto >= 3 {
+			r.Array(2)
+		}
+		score = number.AppendScore(reuse.Empty(score), e.score)
+		r.Bulk(e.member)
+		r.Score(score)
+	}
+}
+
+// replaceSorted stores a sorted set at the first key of a command.
+func (s *setReader) replaceSorted(q Request, set []scored, r *wire.Reply) error {
+	if err := s.hold((storedMemberCost + storedScoreCost) * len(set)); err != nil {
+		return err
+	}
+	list := make([][]byte, 0, 2*len(set))
+	for _, e := range set {
+		list = append(list, number.AppendScore(nil, e.score), e.member)
+	}
+	return s.t.replace(q.Args[0], q.Name, "zadd", list, len(set), r)
+}
+
+// runRangeStore is ZRANGESTORE.
+func runRangeStore(t *Tx, q Request, r *wire.Reply) error {
+	args := slices.Clone(q.Args[2:])
+	if err := shortenRange(args); err != nil {
+		return err
+	}
+	byMember := false
+	for _, option := range args[2:] {
+		if byMember = byMember || strings.EqualFold(string(option), "bylex"); strings.EqualFold(string(option), "withscores") {
+			return wire.ErrSyntax
+		}
+	}
+	if !byMember {
+		args = append(args, []byte("withscores"))
+	}
+	list, err := t.list(q.Args[1], "zrange", args...)
+	if err != nil {
+		return err
+	}
+	reader := newSetReader(t)
+	defer reader.release()
+	if !byMember {
+		return reader.replaceSorted(q, scoredOf(list), r)
+	}
+	set, err := reader.withScores(q.Args[1], list)
+	if err != nil {
+		return err
+	}
+	return reader.replaceSorted(q, set, r)
+}
+
+// withScores looks up the scores of members of the sorted set at key.
+func (s *setReader) withScores(key []byte, members [][]byte) ([]scored, error) {
+	source, err := s.t.operandAt(key, true)
+	if err != nil {
+		return nil, err
+	}
+	list := scoredOnce(members)
+	return list, s.match(source, &scoredSet{list: list}, func(i int, score float64) { list[i].score = score })
+}

@@ -1,0 +1,87 @@
+package exec
+
+import (
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/op"
+)
+
+// A large commit is in memory twice beside its transaction: as pieces among the records, and as a whole while it is encoded or applied. Its
+// size is known only after the run. So a run that fails or exceeds a limit has reserved nothing for it, and evicts nothing.
+
+const (
+	// smallCommit is the size of a transaction up to which the node's working memory covers its commit, in bytes.
+	smallCommit = 1 << 20
+	// operationCost is the memory of a compare or an operation, in bytes, without its key and value.
+	operationCost = 160
+)
+
+// prepay notes that a string of so many bytes is stored. As far as the request is that large, the string is taken for one of its arguments.
+func (t *Tx) prepay(length int) {
+	if t.storesCopy || t.isLong(length) { // the charge of a long one stands for its draft
+		return
+	}
+	paired := min(length, t.unpaired)
+	t.unpaired -= paired
+	t.prepaid += paired
+}
+
+// reserveCommit gets the memory for the copies of a transaction. After ErrMemory, the job must wait and run again.
+func (t *Tx) reserveCommit(txn *op.Txn, j *Job) *op.Error {
+	if t.shared || t.held <= smallCommit {
+		return nil
+	}
+	source := t.sourceBytes()
+	copies := operationCost * txn.NumSlots()
+	ofRun := t.chargedBytes() + copies
+	size := txn.Size()
+	if t.allowance > 0 { // long values have reserved their copies
+		size = min(size, max(t.changed-t.pieces, 0))
+	}
+	t.forgetRun(txn)
+	t.held += copies + 2*size
+	t.pieces += size
+	var shortage error
+	needed := j.Memory.Try(func() { shortage = t.memory.Await(max(t.chargedBytes(), ofRun)) })
+	if shortage != nil {
+		j.Need = t.needOfCommit(needed, txn)
+		j.Memory.SetSource(source)
+		return ErrMemory
+	}
+	return nil
+}
+
+// forgetRun drops the entries, so that the copies of the commit can have their memory. Lists and drafts still need them.
+func (t *Tx) forgetRun(txn *op.Txn) {
+	if t.source.lock != nil || slices.ContainsFunc(txn.Then, needsDraft) {
+		return
+	}
+	t.leastOverdraft = t.commitOverdraft()
+	t.remains = t.footprint()
+	for _, e := range t.entries {
+		t.held -= entryCost + e.readBytes() - footprintCost
+	}
+	t.entryTable = &entryTable{byKey: map[string]*entry{}}
+	t.undo = nil
+	t.written = nil
+	t.used = nil
+	t.trimming.loaded = nil
+	t.source.ahead = readAhead{}
+}
+
+// readBytes returns the memory of what the transaction has read of a key.
+func (e *entry) readBytes() int {
+	bytes := int(e.copiedBytes) + len(e.originals)*chunkCost
+	for _, page := range e.storedPages {
+		bytes += len(page)
+	}
+	return bytes
+}
+
+// leavePiecesToRecords returns the memory that the commit's pieces take among the records. Otherwise the node would evict for them twice.
+func (t *Tx) leavePiecesToRecords() {
+	if t.pieces > 0 {
+		t.memory.Set(max(t.chargedBytes()-t.pieces, 0))
+		t.memory.Account.Keep()
+	}
+}

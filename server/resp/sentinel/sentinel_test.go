@@ -1,0 +1,178 @@
+package sentinel
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/net/stream"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func ledBy(node string) *View {
+	return &View{Master: Instance{Node: node, Address: node + ":6379"}, Sentinels: []Instance{{"c", "c:26379", true}}}
+}
+
+// start returns the address of a server whose cluster has the user app.
+func start(t *testing.T, view *View) (address string) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	log, users := slog.New(slog.DiscardHandler), access.NewDirectory()
+	users.Set([]access.Account{{Name: "app", Secrets: []access.Secret{access.KeepSecret("right")}}})
+	places := stream.NewPlaces(200, log)
+	places.Reserve(100)
+	s := NewServer(Config{
+		Listener: l, Name: "cache", Node: "b", View: func() View { return *view }, Isolated: func() {},
+		Users: users, Places: places, Memory: budget.New(64 << 20), Logger: log, DownAfter: 2 * time.Second,
+	})
+	served := make(chan error)
+	go func() { served <- s.Serve() }()
+	t.Cleanup(func() {
+		if closing, serving := s.Close(), <-served; closing != nil || serving != nil {
+			t.Errorf("Close: %v; Serve: %v", closing, serving)
+		}
+	})
+	return l.Addr().String()
+}
+
+// ask returns all replies to some lines, with spaces for line ends.
+func ask(t *testing.T, address, lines string) string {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, lines, "\nQUIT\n")
+	replies, err := io.ReadAll(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.ReplaceAll(string(replies), "\r\n", " ")
+}
+
+func TestReplies(t *testing.T) {
+	t.Parallel()
+	view := ledBy("a")
+	view.Replicas = []Instance{{"b", "b:6379", false}, {"c", "c:6379", true}}
+	view.Silence = 70 * time.Millisecond
+	address := start(t, view)
+	tooMany := "SUBSCRIBE"
+	for i := range maxSubscriptions + 1 {
+		tooMany += fmt.Sprint(" c", i)
+	}
+	for _, c := range []struct{ lines, want string }{
+		{"SENTINEL get-master-addr-by-name cache", "*2 $1 a $4 6379 "},
+		{"SENTINEL GET-PRIMARY-ADDR-BY-NAME other", "*-1 "},
+		{"SENTINEL masters", "*1 *34 $4 name $5 cache $2 ip $1 a $4 port $4 6379 "},
+		{"HELLO 3\nSENTINEL master cache", "$4 mode $8 sentinel $7 modules *0 %17 $4 name"},
+		{"SENTINEL sentinels cache", "s_down,sentinel"},
+		{"SENTINEL slaves cache", "*2 *22 $4 name $6 b:6379 $2 ip $1 b $4 port $4 6379 "},
+		{"SENTINEL replicas cache", "s_down,slave"},
+		{"SENTINEL master cache", "last-ping-reply $2 70 $23 down-after-milliseconds $4 2000 "},
+		{"SENTINEL master cache", "num-slaves $1 2"},
+		{"CLIENT TRACKING ON OPTIN\nCLIENT NO-EVICT ON\nCLIENT NO-TOUCH ON\nCOMMAND DOCS", "+OK +OK +OK *0 "},
+		{"CLIENT NO-EVICT perhaps", "-ERR"},
+		{"SENTINEL ckquorum cache", "+OK 1 usable"},
+		{"SENTINEL master other", "-ERR No such master"},
+		{"SENTINEL master", "-ERR wrong number"},
+		{"SENTINEL", "-ERR wrong number"},
+		{"SENTINEL failover cache", "-NOAUTH"},
+		{"AUTH app right\nSENTINEL failover cache", "-NOPERM"},
+		{"SENTINEL failover other", "-ERR No such master"},
+		{"INFO", "redis_mode:sentinel"},
+		{"INFO sentinel", "name=cache,status=ok,address=a:6379"},
+		{"ROLE", "*2 $8 sentinel *1 $5 cache"},
+		{"GET k", "this is a Sentinel"},
+		{"AUTH app right", "+OK +OK"},
+		{"AUTH right", "-WRONGPASS"},
+		{"HELLO 3 AUTH app wrong", "-WRONGPASS"},
+		{"HELLO 3 AUTH app", "-ERR Syntax"},
+		{"HELLO 4", "-NOPROTO"},
+		{"CLIENT SETNAME shop\nCLIENT GETNAME", "+OK $4 shop"},
+		{"SUBSCRIBE a a\nPING\nUNSUBSCRIBE\nPING", ":1 *2 $4 pong $0  *3 $11 unsubscribe $1 a :0 +PONG"},
+		{tooMany, ":64 -ERR a Sentinel takes 64"},
+		{"*1\r\n$9000000\r\n" + strings.Repeat("x", 2*maxRequest), "32 KiB"},
+		{"*1\r\n?", "-ERR Protocol error"},
+	} {
+		if got := ask(t, address, c.lines); !strings.Contains(got, c.want) {
+			t.Errorf("%.50q: got %q, want %q in it", c.lines, got, c.want)
+		}
+	}
+}
+
+func TestWithoutAMasterClientsAreSentOn(t *testing.T) {
+	t.Parallel()
+	for _, question := range []string{"masters", "master cache", "replicas cache", "get-master-addr-by-name cache"} {
+		t.Run(question, func(t *testing.T) {
+			t.Parallel()
+			if got := ask(t, start(t, new(View)), "SENTINEL "+question); got != "" {
+				t.Errorf("got %q, want a closed connection", got)
+			}
+		})
+	}
+}
+
+func TestAQuestionWaitsForTheElection(t *testing.T) {
+	t.Parallel()
+	views := []*View{{}, ledBy("b")}
+	s := Server{ctx: t.Context(), cfg: Config{View: func() (v View) { v, views = *views[0], views[1:]; return v }}}
+	if got := s.awaitMaster().Master.Node; got != "b" {
+		t.Errorf("the master is %q, want b", got)
+	}
+}
+
+func TestChangesAreAnnouncedOnce(t *testing.T) {
+	t.Parallel()
+	var got string
+	w := watcher{
+		cfg:        &Config{Name: "cache", Logger: slog.New(slog.DiscardHandler), Isolated: func() { got += "isolated" }},
+		publish:    func(e event) { got += e.channel + " " + e.text + ";" },
+		disconnect: func() { got += "disconnect;" },
+	}
+	back, now := ledBy("b"), time.Now()
+	back.Sentinels[0].Down = false
+	withReplica := func(down bool) *View {
+		v := ledBy("b")
+		v.Replicas = []Instance{{"a", "a:6379", down}}
+		return v
+	}
+	for i, step := range []struct {
+		view *View
+		want string
+	}{
+		{new(View), ""}, {ledBy("a"), ""}, {new(View), ""}, {ledBy("a"), ""}, {new(View), ""},
+		{ledBy("b"), "+sdown master cache a 6379;+switch-master cache a 6379 b 6379;"},
+		{back, "+sentinel sentinel " + back.Sentinels[0].runID() + " c 26379 @ cache b 6379;"}, {back, ""},
+		{new(View), ""}, {new(View), "disconnect;isolated"}, {new(View), ""}, {new(View), "disconnect;"},
+		{withReplica(false), "+slave slave a:6379 a 6379 @ cache b 6379;"}, {withReplica(false), ""},
+		{withReplica(true), "+sdown slave a:6379 a 6379 @ cache b 6379;"}, {withReplica(true), ""},
+		{withReplica(false), "-sdown slave a:6379 a 6379 @ cache b 6379;"},
+	} {
+		got, now = "", now.Add(isolatedAfter/2)
+		if w.note(*step.view, now); got != step.want {
+			t.Errorf("step %d: got %q, want %q", i, got, step.want)
+		}
+	}
+}
+
+func TestAPauseOfTheProcessDisconnectsNobody(t *testing.T) {
+	t.Parallel()
+	w := watcher{cfg: new(Config), disconnect: func() { t.Error("clients are disconnected") }}
+	now := time.Now()
+	w.note(*ledBy("a"), now)
+	w.note(View{}, now.Add(time.Hour))
+	w.note(View{}, now.Add(time.Hour+watchPeriod))
+}

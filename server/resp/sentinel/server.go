@@ -1,0 +1,97 @@
+// Package sentinel answers Redis clients as a Redis Sentinel does. It names the master, and announces when that changes.
+//
+// It decides nothing: the cluster elects the master. It has no command that reads or changes data or settings, so clients need not
+// log in, except for SENTINEL FAILOVER. See docs/decisions/0091-sentinel.md.
+package sentinel
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
+)
+
+// Config configures a [Server]. All fields but Isolated, Offsets, FailOver and DownAfter are required.
+type Config struct {
+	Listener net.Listener // the server closes it
+	Name     string       // of the master, as clients ask for it
+	Node     string       // the id of this node
+	View     func() View  // must not block
+	// Isolated is called once when this node has known no master for a while.
+	Isolated func()
+	// Offsets returns replication offsets by node. It may wait a moment. Without it, they are 0.
+	Offsets func(ctx context.Context, nodes []string) map[string]uint64
+	// FailOver is shard.Master.FailOver. Without it, no replica can be promoted.
+	FailOver func(ctx context.Context) *op.Error
+	// DownAfter is the configured silence after which a master is replaced. Clients only read it.
+	DownAfter time.Duration
+
+	Users  *access.Directory
+	Places *stream.Places // of all clients of the node
+	Memory *budget.Budget // of all clients of the node
+	Logger *slog.Logger
+}
+
+// Server accepts connections of clients that look for the master.
+type Server struct {
+	cfg    Config
+	accept stream.Acceptor
+	lastID atomic.Int64 // of a connection
+
+	ctx      context.Context // ends with Shutdown or Close
+	stop     context.CancelFunc
+	watcher  *watcher
+	watching sync.WaitGroup
+}
+
+// NewServer returns a server. Call Serve to accept connections, and Shutdown or Close in any case.
+func NewServer(cfg Config) *Server {
+	s := &Server{cfg: cfg}
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	s.accept.Listener, s.accept.Places, s.accept.Logger = cfg.Listener, cfg.Places, cfg.Logger
+	s.accept.Pool = stream.SentinelClients
+	s.accept.New = func(socket net.Conn) stream.Served { return newConn(s, socket) }
+	s.accept.Refuse = func(socket net.Conn) {
+		_, _ = socket.Write([]byte("-ERR max number of clients reached\r\n")) // if it fails, the client is gone
+	}
+	s.watcher = &watcher{cfg: &s.cfg, publish: s.publish, disconnect: s.disconnect}
+	s.watching.Go(func() { s.watcher.run(s.ctx) })
+	return s
+}
+
+// Serve accepts connections. It returns nil after Shutdown or Close, or the error of the listener.
+func (s *Server) Serve() error { return s.accept.Serve() }
+
+// Shutdown closes the connections, and waits for them until ctx ends. Clients ask another Sentinel then.
+func (s *Server) Shutdown(ctx context.Context) error {
+	s.stop()
+	return errors.Join(s.accept.Shutdown(ctx), s.Close())
+}
+
+// Close closes the listener and all connections, and waits for all goroutines. It may be called again.
+func (s *Server) Close() error {
+	s.stop()
+	s.watching.Wait()
+	return s.accept.Close()
+}
+
+func (s *Server) publish(e event) {
+	for _, c := range s.accept.Open() {
+		c.(*conn).offer(e)
+	}
+}
+
+// disconnect closes all connections. Subscribers then turn to another Sentinel.
+func (s *Server) disconnect() {
+	for _, c := range s.accept.Open() {
+		c.Close()
+	}
+}

@@ -1,0 +1,180 @@
+package sentinel
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/server/resp/script"
+)
+
+const (
+	// electionWait is how long a question waits for a master. A client that got the dead one would pause before it asks again.
+	electionWait = time.Second
+	electionPoll = 5 * time.Millisecond
+	// watchPeriod is the time between two looks for changes other than elections.
+	watchPeriod = 150 * time.Millisecond
+	// isolatedAfter is how long a node without a master keeps its subscribers. Elections take less.
+	isolatedAfter = 3 * time.Second
+)
+
+// View is the cluster as this node sees it.
+type View struct {
+	Master    Instance        // with its address for Redis clients; zero if this node reaches none
+	Epoch     uint64          // grows with each election
+	Silence   time.Duration   // since the master's last heartbeat
+	Quorum    int             // how many nodes elect a master
+	Sentinels []Instance      // the others
+	Replicas  []Instance      // with their addresses for Redis clients
+	Changed   <-chan struct{} // closed after an election; may be nil
+}
+
+// Instance is a node at one of its ports.
+type Instance struct {
+	Node    string // id
+	Address string // host:port
+	Down    bool
+}
+
+func (v View) hasMaster() bool { return v.Master.Address != "" }
+
+// runID is the same as in INFO of the node's port for Redis.
+func (i Instance) runID() string { return script.SHA(i.Node) }
+
+func (i Instance) hostPort() (host, port string) {
+	host, port, _ = net.SplitHostPort(i.Address) // its node has checked it
+	return host, port
+}
+
+// inEvent returns the address in the form of events.
+func (i Instance) inEvent() string {
+	host, port := i.hostPort()
+	return host + " " + port
+}
+
+// awaitMaster returns the first view with a master, or one without after electionWait.
+func (s *Server) awaitMaster() View {
+	ctx, cancel := context.WithTimeout(s.ctx, electionWait)
+	defer cancel()
+	for {
+		if v := s.cfg.View(); v.hasMaster() || !tasks.Pause(ctx, electionPoll) {
+			return v
+		}
+	}
+}
+
+// event is a message on a channel.
+type event struct{ channel, text string }
+
+// election is when this node has first seen a master.
+type election struct {
+	master string
+	seen   time.Time
+}
+
+// watcher turns changes of the view into events.
+type watcher struct {
+	cfg        *Config
+	publish    func(event)
+	disconnect func()
+	elected    atomic.Pointer[election] // any goroutine may read it
+
+	last     View // with a master
+	looked   time.Time
+	missing  time.Duration // for how long there was no master, at most since the last disconnect
+	isolated bool          // there was such a disconnect
+}
+
+func (w *watcher) run(ctx context.Context) {
+	for {
+		v := w.cfg.View()
+		w.note(v, time.Now())
+		select {
+		case <-ctx.Done():
+			return
+		case <-v.Changed:
+		case <-time.After(watchPeriod):
+		}
+	}
+}
+
+func (w *watcher) note(v View, now time.Time) {
+	passed := min(now.Sub(cmp.Or(w.looked, now)), isolatedAfter/2) // a pause of this process is no isolation
+	w.looked = now
+	if !v.hasMaster() {
+		w.noteNoMaster(passed)
+		return
+	}
+	if w.last.Master.Node != v.Master.Node {
+		w.elected.Store(&election{v.Master.Node, now})
+	}
+	if old := w.last.Master; w.last.hasMaster() && old != v.Master {
+		w.cfg.Logger.Info("the master has changed", "peer", v.Master.Node, "term", v.Epoch)
+		w.publish(event{"+sdown", "master " + w.cfg.Name + " " + old.inEvent()}) // node-redis does not listen for the next one
+		w.publish(event{"+switch-master", w.cfg.Name + " " + old.inEvent() + " " + v.Master.inEvent()})
+	}
+	for _, other := range v.Sentinels {
+		if !other.Down && !slices.Contains(w.last.Sentinels, other) {
+			w.announce("+sentinel", "sentinel "+other.runID(), other, v)
+		}
+	}
+	w.noteReplicas(v)
+	w.last = v
+	w.missing = 0
+	w.isolated = false
+}
+
+// timeAsMaster returns for how long this node has known a master in that role.
+func (w *watcher) timeAsMaster(master Instance) time.Duration {
+	last := w.elected.Load()
+	if last == nil || last.master != master.Node { // run is about to notice it
+		return 0
+	}
+	return time.Since(last.seen)
+}
+
+// noteNoMaster disconnects clients again and again, since those that subscribe meanwhile would hear of no failover either.
+func (w *watcher) noteNoMaster(passed time.Duration) {
+	w.missing += passed
+	if w.missing < isolatedAfter {
+		return
+	}
+	w.disconnect()
+	if w.last.hasMaster() && !w.isolated && w.cfg.Isolated != nil {
+		w.cfg.Isolated()
+	}
+	w.missing = 0
+	w.isolated = true
+}
+
+func (w *watcher) noteReplicas(v View) {
+	for _, old := range w.last.Replicas {
+		if !old.Down && !slices.Contains(v.Replicas, old) && old.Node != v.Master.Node {
+			w.announce("+sdown", "slave "+old.Address, old, v)
+		}
+	}
+	for _, replica := range v.Replicas {
+		down := replica
+		down.Down = true
+		switch {
+		case replica.Down:
+		case slices.Contains(w.last.Replicas, down):
+			w.announce("-sdown", "slave "+replica.Address, replica, v)
+		case !slices.Contains(w.last.Replicas, replica) || w.last.Master != v.Master:
+			w.announce("+slave", "slave "+replica.Address, replica, v)
+		}
+	}
+}
+
+func (w *watcher) announce(channel, title string, i Instance, v View) {
+	w.publish(v.eventAbout(w.cfg.Name, channel, title, i))
+}
+
+// eventAbout returns an event about an instance other than the master. title is its kind and its name.
+func (v View) eventAbout(master, channel, title string, i Instance) event {
+	return event{channel, title + " " + i.inEvent() + " @ " + master + " " + v.Master.inEvent()}
+}

@@ -1,0 +1,111 @@
+package resp
+
+import (
+	"bytes"
+	"crypto/rand"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/redis/rdb"
+	"github.com/ringraft/ringraft/server/resp/internal/command"
+	"github.com/ringraft/ringraft/server/resp/internal/pipeline"
+	"github.com/ringraft/ringraft/server/resp/internal/wire"
+	"github.com/ringraft/ringraft/server/transfer/backup"
+	"github.com/ringraft/ringraft/transport/caller"
+)
+
+// redis-cli --rdb asks for a dump as a replica would. A real replica is refused, since no commands would follow the dump.
+// redis-cli --cluster backup sends SYNC alone, while a replica begins with REPLCONF.
+
+const errNoReplicas = wire.Error("ERR Ringraft feeds no Redis replicas. Use redis-cli --rdb (6.2 or later) for a dump, or ringraft migrate back")
+
+func syncCommands() []row {
+	const flags = command.Admin | command.NoScript | command.NoMulti
+	return []row{
+		{Spec: command.Spec{Name: "replconf", Arity: -1, Flags: flags, Summary: "Prepares SYNC for redis-cli --rdb."}, serve: replConf},
+		{Spec: command.Spec{Name: "sync", Arity: 1, Flags: flags, Summary: "Sends a dump to redis-cli --rdb."}, serve: sendDump},
+	}
+}
+
+func replConf(c *conn, q command.Request, r *wire.Reply) error {
+	c.session.Negotiated = true
+	if len(q.Args)%2 != 0 {
+		return wire.ErrSyntax
+	}
+	for option := range slices.Chunk(q.Args, 2) {
+		switch strings.ToLower(string(option[0])) {
+		case "capa":
+		case "rdb-only":
+			c.session.WantsDump = string(option[1]) == "1"
+		default:
+			return errNoReplicas
+		}
+	}
+	r.OK()
+	return nil
+}
+
+// sendDump sends the dump between two copies of a random mark, and ends the connection. After a failure, the second one is missing.
+func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
+	isClusterBackup := c.session.ClusterPort && !c.session.Negotiated
+	if !c.session.WantsDump && !isClusterBackup {
+		return errNoReplicas
+	}
+	cluster := client.Within(c.server.cfg.Cluster, new(caller.Seen), c.session.User())
+	ctx, cancel := c.session.Time.For(true)
+	saved, err := cluster.Save(ctx)
+	if cancel(); err != nil {
+		return wire.Error("ERR the dump did not begin: " + err.Error())
+	}
+	if c.session.ClusterPort {
+		view, err := c.port.completeView()
+		if err != nil {
+			return err
+		}
+		saved.Groups = slices.DeleteFunc(saved.Groups, func(g op.SavedGroup) bool { return !slices.Contains(view.OwnGroups(), g.Group) })
+	}
+	mark := (rand.Text() + rand.Text())[:40]
+	c.session.Closing = true
+	c.replies.Add([]byte("$EOF:" + mark + "\r\n"))
+	export := backup.Export{Client: cluster, Saved: saved}
+	found, err := export.WriteDump(c.ctx, rdb.NewWriter(rawReplies{c.replies}, rdb.Redis))
+	if err != nil {
+		c.log().Warn("a dump for redis-cli is incomplete; try again", "err", err)
+		return nil
+	}
+	if note := found.NativeNote(); note != "" {
+		c.log().Warn("in a dump for redis-cli, " + note)
+	}
+	r.B = append(r.B, mark...)
+	return nil
+}
+
+// rawReplies sends bytes as fast as the client reads them.
+type rawReplies struct{ out *pipeline.Replies }
+
+func (w rawReplies) Write(b []byte) (int, error) {
+	for piece := range slices.Chunk(b, 1<<20) {
+		w.out.Add(bytes.Clone(piece))
+		w.out.Send()
+		if !w.out.AwaitRoom() {
+			return 0, net.ErrClosed
+		}
+	}
+	return len(b), nil
+}
+
+// Commands returns the names of all supported commands. A subcommand has a name such as "client|list".
+func Commands() (names []string) {
+	for _, r := range commandTable() {
+		if !r.unsupported {
+			names = append(names, r.Name)
+		}
+		for _, sub := range r.subcommands {
+			names = append(names, r.Name+"|"+sub.name)
+		}
+	}
+	return names
+}

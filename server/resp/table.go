@@ -1,0 +1,77 @@
+package resp
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringraft/ringraft/server/resp/internal/command"
+	"github.com/ringraft/ringraft/server/resp/internal/pipeline"
+	"github.com/ringraft/ringraft/server/resp/internal/wire"
+)
+
+// row is a command with its class and its handler.
+type row struct {
+	command.Spec
+	class       pipeline.Class // the rows of package command are Data, and others a Barrier unless they say otherwise
+	serve       handler        // nil if Op and Run are enough
+	subcommands []subcommand   // of a container, such as CLIENT. Unless serve is set, it calls them
+	barriers    []string       // the subcommands that are barriers, whatever the class is
+	unsupported bool           // serve only says so
+}
+
+// handler runs a command that needs the connection, and writes its reply.
+type handler func(c *conn, q command.Request, r *wire.Reply) error
+
+// failWith serves a command that always fails.
+func failWith(why error) handler {
+	return func(*conn, command.Request, *wire.Reply) error { return why }
+}
+
+// ofConnection are the flags of commands that only concern their connection.
+const ofConnection = command.NoScript | command.Loading | command.Stale | command.Fast
+
+// commandTable returns all commands, sorted by name.
+func commandTable() []*row {
+	byName := map[string]*row{}
+	for _, spec := range command.Table() {
+		byName[spec.Name] = &row{Spec: spec, class: pipeline.Data}
+	}
+	for _, r := range slices.Concat(keyCommands(), popCommands(), streamCommands(), lockCommands(), channelCommands(), multiCommands(),
+		syncCommands(), scriptCommands(), functionCommands(), connectionCommands(), serverCommands()) {
+		if known := byName[r.Name]; known != nil {
+			r.Spec = known.Spec
+		}
+		for _, sub := range r.subcommands {
+			r.Subcommands = append(r.Subcommands, command.Subcommand{Name: sub.name, Arity: sub.arity})
+		}
+		if r.subcommands != nil && r.serve == nil {
+			r.serve = serveSubcommand
+		}
+		byName[r.Name] = &r
+	}
+	return slices.SortedFunc(maps.Values(byName), func(a, b *row) int { return strings.Compare(a.Name, b.Name) })
+}
+
+func catalogOf(table []*row) *command.Catalog {
+	specs := make([]*command.Spec, len(table))
+	for i, r := range table {
+		specs[i] = &r.Spec
+	}
+	return command.NewCatalog(specs)
+}
+
+func (s *Server) rowOf(q command.Request) *row { return s.table[q.ID] }
+
+func (r *row) classOf(q command.Request) pipeline.Class {
+	for _, sub := range r.barriers {
+		if strings.EqualFold(sub, wire.Excerpt(q.Args[0])) {
+			return pipeline.Barrier
+		}
+	}
+	return r.class
+}
+
+// limited returns the context of a command. It ends with the command's time limit, and when the client leaves.
+func (c *conn) limited() (context.Context, context.CancelFunc) { return c.session.Time.Usual() }
