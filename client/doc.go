@@ -48,6 +48,7 @@
 //   - [ErrNotFound]: the key does not exist.
 //   - [ErrRefused]: the request breaks a rule, the user lacks a right, or the stored value does not
 //     allow it. Nothing happened. The same call fails again until that changes.
+//   - [ErrForbidden] and [ErrConflict]: refusals, because of the user's rights, or of the stored value.
 //   - [ErrFenced]: a refusal, because the lock is no longer held.
 //   - [ErrOutOfMemory]: a refusal, because protected records fill the memory.
 //   - [ErrUnavailable]: no node could serve the call in time. Nothing happened.

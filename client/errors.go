@@ -14,6 +14,10 @@ var (
 	ErrOutOfMemory    = op.ErrOutOfMemory
 	ErrUnavailable    = op.ErrUnavailable
 	ErrUnknownOutcome = op.ErrUnknownOutcome
+	// ErrForbidden is a refusal, because the login has failed or the user lacks a right.
+	ErrForbidden = op.ErrForbidden
+	// ErrConflict is a refusal, because the stored value does not allow the call, such as adding to text.
+	ErrConflict = op.ErrConflict
 	// ErrSessionEnded means that the session has ended, so an unknown outcome stays unknown.
 	ErrSessionEnded = op.ErrSessionEnded
 	// ErrClosed means that the client is closed. It also matches ErrUnavailable.
