@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -41,7 +42,7 @@ func (m Map) Configuration() Configuration {
 // Check returns why a configuration from a file is not valid, or nil.
 func (c Configuration) Check() error {
 	_, _, err := Map{FeatureLevel: compat.Newest}.WithPrivate(c.Private, 0)
-	return cmp.Or(c.Settings.check(), rule.CheckAll(c.Rules), err)
+	return cmp.Or(c.Settings.check(), rulematch.CheckAll(c.Rules), err)
 }
 
 // WithPrivate adds the users, revoked certificates and pinned keys that the map lacks, and also returns them, without secrets. It changes

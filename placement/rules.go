@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/rule"
@@ -98,7 +99,7 @@ func (m Map) checkRules() error {
 	if len(m.Rules) > rule.MaxRules && !compat.At(m.FeatureLevel).Tenants {
 		return refuse("rule", "a cluster can have %d rules; remove one first", rule.MaxRules)
 	}
-	if err := rule.CheckAll(m.Rules); err != nil {
+	if err := rulematch.CheckAll(m.Rules); err != nil {
 		return refuse("rule", "%v", err)
 	}
 	return nil

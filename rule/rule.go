@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-
-	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
 // The limits of rules.
@@ -64,31 +62,6 @@ func (r Rule) Check() error {
 	}
 	_, err := ParsePolicy(r.Evict)
 	return err
-}
-
-// CheckAll returns why a list of rules is not valid, or nil. Their prefixes must ascend.
-func CheckAll(rules []Rule) error {
-	prefixes := 0
-	for i, r := range rules {
-		if !r.coversDatabase() {
-			prefixes++
-		}
-		if prefixes > MaxRules {
-			return fmt.Errorf("a cluster can have %d rules beside those for whole databases; remove one first", MaxRules)
-		}
-		if i > 0 && rules[i-1].Prefix >= r.Prefix {
-			return errors.New("the prefixes do not ascend")
-		}
-		if err := r.Check(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r Rule) coversDatabase() bool {
-	_, name := database.Split([]byte(r.Prefix))
-	return len(name) == 0 && r.Prefix != database.EmptyKey
 }
 
 // ComparePrefix orders rules by their prefixes, for a binary search.

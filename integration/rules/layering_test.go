@@ -25,6 +25,23 @@ const importsFile = "integration/rules/testdata/imports.txt"
 // clitest is the command line's part of the test kit.
 const clitest = "cmd/ringraft/internal/clitest"
 
+// floors has the top-level folders, from the highest down. A package imports only those of its own folder and of lower floors.
+var floors = [][]string{
+	{"cmd"},
+	{"integration", "docs"},
+	{"server"},
+	{"saga", "reconcile"},
+	{"queue", "cache"},
+	{"client", "shard"},
+	{"transport", "raftfsm"},
+	{"placement", "lru"},
+	{"internal"},
+	{"rule"},
+}
+
+// families are the folders in internal.
+var families = []string{"auth", "data", "memory", "net", "op", "redis", "sys", "text"}
+
 // harness are the packages that the tests of whole clusters share. The rules treat their files as tests.
 var harness = []string{"integration/testkit/suite", "integration/testkit/simcluster", "integration/testkit/livecluster", "integration/testkit/workload", "integration/testkit/redisload", "integration/testkit/redisconn"}
 
@@ -116,6 +133,30 @@ func readLayers(t *testing.T) map[string][]string {
 		layers[folder] = strings.Fields(imports)
 	}
 	return layers
+}
+
+func TestNoImportRunsUpward(t *testing.T) {
+	parallelInRoot(t)
+	floorOf := func(top string) int {
+		return slices.IndexFunc(floors, func(floor []string) bool { return slices.Contains(floor, top) })
+	}
+	for _, s := range sources(t) {
+		if s.folder() == "." || s.isTest() {
+			continue
+		}
+		top, rest, _ := strings.Cut(s.name, "/")
+		family, _, _ := strings.Cut(rest, "/")
+		if floorOf(top) < 0 || top == "internal" && !slices.Contains(families, family) {
+			t.Errorf("%s is on no floor, or in no family: see docs/internals/architecture.md", s.name)
+		}
+		for _, p := range s.imports() {
+			ours, isOurs := strings.CutPrefix(p, module)
+			imported, _, _ := strings.Cut(ours, "/")
+			if isOurs && imported != top && floorOf(imported) <= floorOf(top) {
+				t.Errorf("%s imports %s, which is not on a lower floor", s.name, ours)
+			}
+		}
+	}
 }
 
 func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
