@@ -75,9 +75,6 @@ func writeCommands(h *strings.Builder, commands []*cli.Command) {
 	}
 }
 
-// formerName matches the second long name of a flag. It still works, but help does not show it.
-var formerName = regexp.MustCompile(`, --.*`)
-
 // ZeroUnits matches the end of a duration that Go prints and people omit, as in 24h0m0s.
 var ZeroUnits = regexp.MustCompile(`([hm])(0m)?0s\b`)
 
@@ -90,7 +87,7 @@ func DescribeFlag(f cli.Flag) (names, usual, usage string) {
 	if usual = ZeroUnits.ReplaceAllString(usual, "$1"); usual == "(default: 0)" || usual == "(default: 0s)" {
 		usual = ""
 	}
-	return formerName.ReplaceAllString(names, ""), usual, usage
+	return names, usual, usage
 }
 
 // helpWidth is the maximum number of columns in a line of help.

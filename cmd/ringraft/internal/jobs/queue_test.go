@@ -36,7 +36,7 @@ func TestACommandDoesTheJobsOfAQueue(t *testing.T) {
 	}
 	s.Run(t, "queue", "status", "-o", "json").Check(t, 0, `{"name":"mail","ready":0,"delayed":1,"claimed":0,"behind":0,"dead":1,"done":0,"paused":false}`+"\n", "")
 	s.Run(t, "queue", "retry", "mail").Check(t, 0, "retried 1\n", "")
-	s.Run(t, "queue", "push", "mail", "x", "--limit", "2").Check(t, console.ExitCondition, "", "as many jobs as the sender allows")
+	s.Run(t, "queue", "push", "mail", "x", "--max-jobs", "2").Check(t, console.ExitCondition, "", "as many jobs as the sender allows")
 	s.Run(t, "queue", "push", "mail", "x", "--priority", "101").Check(t, console.ExitUsage, "", "priority: is 101; it must lie between -100 and 100")
 	s.Run(t, "queue", "push", "mail", "x", "--schedule", "nightly=0 3 * * 9").Check(t, console.ExitUsage, "", "schedule:")
 	s.Run(t, "queue", "push", "mail", "x", "--schedule", "nightly=0 3 * * *").Check(t, 0, "", "")

@@ -23,7 +23,7 @@ func TestReconcile(t *testing.T) {
 	if err := os.WriteFile(file, []byte("id;gross\n1;12.5\n2;3.10\n4;5\n4;5\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	flags := []string{"reconcile", "pay/", "--with", file, "--separator", ";", "--id", "id", "--fields", "gross=amount"}
+	flags := []string{"reconcile", "pay/", "--with", file, "--separator", ";", "--key-column", "id", "--fields", "gross=amount"}
 	o := s.Run(t, flags...)
 	lines := strings.Split(strings.TrimSpace(o.Out), "\n")
 	slices.Sort(lines)

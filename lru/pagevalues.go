@@ -36,23 +36,3 @@ func (c *Cache) AppendValues(values [][]byte, slot uint16, keys [][]byte) [][]by
 	}
 	return values
 }
-
-// Replace is [Cache.Put] for the item that Item has found, if only its value and version change. The value has at most [Lasting] bytes.
-// Replace returns the new stamp, and ends the search.
-//
-// Deprecated: Use [Cache.Seek] and [Cache.Put].
-func (s *Search) Replace(value []byte, version uint64) (stamp uint64) {
-	c := s.cache
-	c.detach(s.found)
-	if len(s.key)+len(value) == s.node.bytes() {
-		copy(s.cell[cellHead+len(s.key):], value)
-	} else {
-		c.rewrite(s.found, value, headOf(s.cell)&headCompressed != 0)
-	}
-	c.setVersion(s.found, version)
-	c.stamp++
-	s.node.setMoved(c.stamp)
-	c.readMarks.clear(s.found)
-	c.attach(s.found)
-	return c.stamp
-}
