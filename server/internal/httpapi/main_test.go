@@ -20,7 +20,10 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// After a refused body, net/http sleeps half a second before it closes the connection.
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
+}
 
 // front is a server before a node.
 type front struct {
