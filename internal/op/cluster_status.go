@@ -145,6 +145,8 @@ type ReplicaStatus struct {
 	Kept int64 `codec:"kept,omitempty"`
 	// Lasting says that it has data of clients that is never evicted: locks, queues, outboxes or protected keys.
 	Lasting bool `codec:"lasting,omitempty"`
+	// Replaying says that it was elected, but may not have applied the entries of earlier terms yet.
+	Replaying bool `codec:"replaying,omitempty"`
 	// Staged is the logical bytes that a restore has brought so far.
 	Staged int64 `codec:"staged,omitempty"`
 	// LargestSlot is the part of Bytes in the slot that has most.

@@ -35,7 +35,7 @@ func checkOnlyCached(m placement.Map, nodes []op.NodeStatus) *op.Error {
 			if r.Lasting {
 				return op.Invalid(placement.DataLossSetting, "group %d has data that is never evicted%s", r.Group, advice)
 			}
-			led[r.Group] = led[r.Group] || r.Role == "leader" && !r.Cold
+			led[r.Group] = led[r.Group] || r.Role == "leader" && !r.Cold && !r.Replaying
 		}
 	}
 	for _, g := range m.Groups {
