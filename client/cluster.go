@@ -217,10 +217,6 @@ func divideRefill(o op.Refill) (parts []op.Refill) {
 }
 
 func (c *Client) refill(ctx context.Context, o op.Refill) error {
-	// Nodes of release 1.0.0 would store collections that they cannot read.
-	if err := o.Check(op.Limits{Features: c.caller.Map().FeatureLevel, Hash: c.SlotHash()}); err != nil {
-		return err
-	}
 	res, err := c.do(ctx, o, Local)
 	for try := 0; try < loanTries && errors.Is(err, ErrOutOfMemory) && c.caller.Map().Lends(); try++ {
 		tasks.Pause(ctx, loanPause)

@@ -33,11 +33,6 @@ func (c *Client) SetRule(ctx context.Context, r rule.Rule, force bool) error {
 	if err != nil {
 		return err
 	}
-	if r.Compress { // a node of an older release could not even read the request
-		if err := op.Check(op.SetRule{Rule: r}, m.Limits()); err != nil {
-			return err
-		}
-	}
 	if next, err := m.WithRule(r); err == nil && next.Epoch != m.Epoch && !force { // the cluster refuses an invalid rule
 		if err := c.checkQuota(ctx, next, r.Prefix); err != nil {
 			return err

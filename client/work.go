@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat"
 )
 
 // Work is a request that must be handled once. The cluster keeps an idempotency record for it. Make it with
@@ -77,7 +76,7 @@ func (c *Client) Claim(ctx context.Context, name string, request []byte, keep ti
 	begun := op.Set{Key: []byte(w.key), Value: w.record(workBegun, nil), TTL: ms, Protect: true}
 	res, err := c.do(ctx, op.Txn{
 		Compares: []op.Compare{{Key: begun.Key, Cond: op.Cond{Kind: op.CondAbsent}}},
-		Then:     []op.Op{begun, ask}, Else: []op.Op{w.readStart()},
+		Then:     []op.Op{begun, ask}, Else: []op.Op{op.GetRange{Key: []byte(w.key), End: recordStart - 1}},
 	}, Local)
 	switch {
 	case taken(err):
@@ -104,15 +103,7 @@ func (c *Client) Claim(ctx context.Context, name string, request []byte, keep ti
 // session, so a long answer would evict keys.
 const recordStart = 16 << 10
 
-// readStart returns the operation that reads the start of the record. An older cluster can only read all of it.
-func (w *Work) readStart() op.Op {
-	if !compat.At(w.client.caller.Map().FeatureLevel).StringParts {
-		return op.Get{Key: []byte(w.key)}
-	}
-	return op.GetRange{Key: []byte(w.key), End: recordStart - 1}
-}
-
-// wholeRecord takes the result of readStart, and reads the record again if that may be only a part.
+// wholeRecord takes the start of the record, and reads it again if that may be only a part.
 func (w *Work) wholeRecord(ctx context.Context, start []byte) ([]byte, error) {
 	if len(start) != recordStart || !bytes.HasPrefix(start, w.mark) {
 		return start, nil

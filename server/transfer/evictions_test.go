@@ -31,7 +31,6 @@ func TestEvictionsSayWhenNamesAreMissing(t *testing.T) {
 	gone.Unmet = true
 	const named = `"a\x1b[2J", "b\xff" in database 3`
 	for name, tc := range map[string]struct {
-		old     bool // the feature level
 		evicted uint64
 		pages   []op.Result
 		want    string
@@ -46,7 +45,6 @@ func TestEvictionsSayWhenNamesAreMissing(t *testing.T) {
 			evicted: 5, pages: []op.Result{op.Fail(op.Unavailable("no leader"))},
 			want: "5 keys were evicted. Their names are missing: reading them has failed: no leader",
 		},
-		"old cluster": {old: true, evicted: 5, want: "5 keys were evicted. Their names are missing: " + errOldCluster.Error()},
 	} {
 		cluster := scripted{ask: func(o op.Op) (op.Result, error) {
 			if len(tc.pages) == 0 {
@@ -60,9 +58,6 @@ func TestEvictionsSayWhenNamesAreMissing(t *testing.T) {
 			return res, nil
 		}}
 		placed := oneGroup()
-		if tc.old {
-			placed.FeatureLevel = op.Archives
-		}
 		status := func(context.Context) ([]op.NodeStatus, error) { return statusWith(tc.evicted), nil }
 		evicted, err := WatchEvictions(cluster, placed, statusWith(0), status).Count(t.Context(), 0)
 		got := ""

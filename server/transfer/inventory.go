@@ -145,12 +145,6 @@ func storedSizes(ctx context.Context, c *client.Client, keys [][]byte) ([]int64,
 	}
 	sizes := make([]int64, len(keys))
 	for i, stat := range res.Results {
-		if len(stat.Value) > 0 { // a collection, whose pages count in a transaction only from the feature level Tenants on
-			stat, err = c.Ask(ctx, stats[i], client.Fresh)
-		}
-		if err != nil {
-			return nil, err
-		}
 		if stat.Found {
 			sizes[i] = lru.Cost(len(keys[i]), 0) + op.Stat{}.StoredBytes(&stat)
 		}

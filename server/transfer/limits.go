@@ -5,13 +5,12 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/datatype"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 )
 
-// highest are the limits of a cluster that is upgraded, and has the highest max-value-bytes.
+// highest are the limits of a cluster that has the highest max-value-bytes.
 var highest = op.Limits{MaxValue: op.MaxValueLimit}
 
 // Check returns why a cluster cannot store a key, however much room it has, or nil.
@@ -46,8 +45,6 @@ func checkName(k Key, limits op.Limits) string {
 	switch {
 	case highest.CheckKey(name) != nil:
 		return fmt.Sprintf("its name has %d bytes, and the limit is %d; rename it at the source", len(k.Key), highest.MaxKey())
-	case limits.CheckKey(name) != nil:
-		return fmt.Sprintf("its name has %d bytes, and the limit is %d; run ringraft cluster upgrade", len(k.Key), limits.MaxKey())
 	case db != k.DB:
 		return "Ringraft uses its prefix for another database; rename it at the source"
 	case op.CheckClientKey(name) != nil:
@@ -58,11 +55,8 @@ func checkName(k Key, limits op.Limits) string {
 
 func checkValue(k Key, limits op.Limits) string {
 	kind := datatype.ByName(k.Type)
-	switch {
-	case !kind.Known() || kind.IsCollection() && kind.Element == datatype.Opaque:
+	if !kind.Known() || kind.IsCollection() && kind.Element == datatype.Opaque {
 		return fmt.Sprintf("its type %.40s cannot be loaded; convert or delete it at the source", k.Type)
-	case limits.Features != 0 && !compat.Allows(limits.Features, kind.Level):
-		return fmt.Sprintf("its type %s needs a newer feature level; run ringraft cluster upgrade", k.Type)
 	}
 	longest := longestValue(k, limits)
 	limit := valueLimit(k, limits)
@@ -70,12 +64,8 @@ func checkValue(k Key, limits op.Limits) string {
 		return ""
 	}
 	advice := "divide or delete it at the source"
-	switch {
-	case longestValue(k, highest) > valueLimit(k, highest):
-	case limits.MaxValue < op.MaxValueLimit:
+	if longestValue(k, highest) <= valueLimit(k, highest) {
 		advice = "run ringraft cluster config set max-value-bytes 16MiB"
-	default:
-		advice = "run ringraft cluster upgrade"
 	}
 	return fmt.Sprintf("it has a value of %d bytes, and the limit is %d; %s", longest, limit, advice)
 }

@@ -34,7 +34,7 @@ type Config struct {
 	Node string
 	// Open returns the store at a location, with this node's credentials. It does not touch the store.
 	Open func(location string) (objectstore.Store, error)
-	// Flags stand for the settings that the cluster has not chosen yet, or cannot store at its feature level.
+	// Flags stand for the settings that the cluster has not chosen yet.
 	Flags  placement.Archive
 	Memory int64 // of the process, in bytes; 0 if that is not known
 	Logger *slog.Logger

@@ -29,10 +29,10 @@ type call struct {
 	Hurry  bool   `codec:"hurry,omitempty"`  // the leader should upload its log now
 	Reason string `codec:"reason,omitempty"` // the coordinator should add a point
 	Master string `codec:"master,omitempty"` // the node of a source.PartialFlush
-	// Extend asks any replica to upload its log, at least up to this index. Release 1.2 ignores it.
+	// Extend asks any replica to upload its log, at least up to this index.
 	Extend uint64 `codec:"extend,omitempty"`
 
-	// Location is where the caller archives, and Chosen says that this is the cluster's setting. Release 1.2 sends neither.
+	// Location is where the caller archives, and Chosen says that this is the cluster's setting.
 	Location string `codec:"location,omitempty"`
 	Chosen   bool   `codec:"chosen,omitempty"`
 

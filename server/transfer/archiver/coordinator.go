@@ -109,7 +109,7 @@ func (c *coordinator) addPoint(ctx context.Context, reason, master string) (time
 	case err != nil && (reason == op.PointPeriodic || reason == op.PointRequested || reason == op.PointUndo):
 		return 0, err
 	case err == nil && reason == op.PointFlush && keys == 0:
-		return p.Time, nil // a repeated flush must not hide the first one from a reader of release 1.2
+		return p.Time, nil // a repeated flush must not hide the first one
 	}
 	if reason == op.PointFlush {
 		c.flush = clusterFlush{point: p.Time}

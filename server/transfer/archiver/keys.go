@@ -14,7 +14,7 @@ import (
 	"github.com/ringraft/ringraft/server/transfer/archive"
 )
 
-// The setting archive-recipient has the keys. A cluster lacks it if it is new or rebuilt, or has an old feature level. A node that also
+// The setting archive-recipient has the keys. A cluster lacks it if it is new or rebuilt. A node that also
 // lacks the flag then writes plain text only if nothing shows that somebody wants encryption.
 
 const recipientAdvice = "set archive-recipient with ringraft cluster config set, or with --archive-recipient; its value none allows plain text"

@@ -21,7 +21,7 @@ const trialPatience = 20 * time.Second
 // trialRetry leaves the last attempt half of that time.
 var trialRetry = objectstore.Retry{Patience: trialPatience / 2}
 
-// survey is a call that a node answers even without an archive. Nodes send it only from feature level op.Transfers on.
+// survey is a call that a node answers even without an archive.
 type survey struct {
 	Location string `codec:"location,omitempty"` // that the node should open
 	Archive  string `codec:"archive,omitempty"`  // the ID that it should find there

@@ -26,7 +26,7 @@ type Records interface {
 func (r *Reader) EachSlot(visit func(slot uint16, records []op.Adopted) error) error {
 	return r.Each(func(slot uint16, records []op.Adopted) error {
 		for i := range records {
-			records[i] = r.form(records[i])
+			records[i] = records[i].AsStored()
 		}
 		return visit(slot, records)
 	}, nil)
@@ -56,7 +56,7 @@ func (r *Reader) Convert(hash op.Hash, scratch Scratch) (*Conversion, error) {
 			slot := hash.SlotOf(rec.Key)
 			c.Slots[slot] += lru.Cost(len(rec.Key), len(rec.AsStored().Value))
 			c.Compression.add(slot, &rec)
-			c.spool.add(slot, r.form(rec))
+			c.spool.add(slot, rec.AsStored())
 		}
 		return c.spool.err
 	}, func(_ uint64, group raftfsm.Contents) {

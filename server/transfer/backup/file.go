@@ -97,8 +97,6 @@ func (w *Writer) advance(size int) {
 type Reader struct {
 	op.Saved
 	Shift Shift
-	// Compressed lets EachSlot and Convert give compressed strings as they are stored, see [TakesCompressed].
-	Compressed bool
 
 	in   *zstd.Decoder
 	left int  // bytes of the present part

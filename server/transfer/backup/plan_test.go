@@ -1,16 +1,12 @@
 package backup
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/rule"
 )
 
 // mapWith returns a cluster with settings such as "maxmemory=1MiB". Its node has room for 1 GiB.
@@ -67,20 +63,6 @@ func TestSettingsMustSuitTheRecordsAndTheNodes(t *testing.T) {
 	}
 }
 
-func TestAnOlderClusterGetsRulesWithoutCompression(t *testing.T) {
-	source := mapWith(t, "source", "compress=on")
-	source.Rules = []rule.Rule{{Prefix: "cache:", NoFlush: true, Compress: true}}
-	target := mapWith(t, "target", "")
-	target.FeatureLevel = op.Compression - 1
-	plan := NewPlan(Summary{Configuration: source.Configuration(), HasConfiguration: true}, target)
-	if err := errors.Join(plan.AddSettings(), plan.AddRules()); err != nil {
-		t.Fatal(err)
-	}
-	if len(plan.Settings) != 0 || !slices.Equal(plan.Rules, []rule.Rule{{Prefix: "cache:", NoFlush: true}}) || len(plan.Notes) != 2 {
-		t.Errorf("settings %v, rules %v, notes %q", plan.Settings, plan.Rules, plan.Notes)
-	}
-}
-
 func TestRevocationsLockNobodyOut(t *testing.T) {
 	certificate := func(serial string) placement.Certificate { return placement.Certificate{Serial: serial, Ends: 2000} }
 	ofNode, ofClient, stolen := certificate("a"), certificate("b"), certificate("c")
@@ -96,24 +78,5 @@ func TestRevocationsLockNobodyOut(t *testing.T) {
 	next, _, err := target.WithPrivate(plan.Private, 1000)
 	if err != nil || !slices.Equal(next.Revoked, []placement.Certificate{stolen}) || len(next.Pinned) != 1 || next.Epoch != target.Epoch+1 {
 		t.Errorf("revoked %v, pinned %q, epoch %d after %d (%v)", next.Revoked, next.Pinned, next.Epoch, target.Epoch, err)
-	}
-
-	target.FeatureLevel = op.Routine - 1
-	if err := NewPlan(saved, target).AddUsers(nil, ""); !strings.Contains(fmt.Sprint(err), "cluster upgrade") {
-		t.Errorf("a cluster with older nodes: %v", err)
-	}
-}
-
-// A node of release 1.2 would store the user without these rules.
-func TestRulesForSingleKeysNeedTheirFeatureLevel(t *testing.T) {
-	source := mapWith(t, "source", "")
-	source.Users = []access.Account{{Name: "app", Rights: access.Rights{Keys: []access.Grant{{Prefix: "config", Read: true}}}}}
-	saved := Summary{Configuration: source.Configuration(), HasConfiguration: true}
-	target := mapWith(t, "target", "")
-	for level, refused := range map[uint64]bool{op.Transfers - 1: true, op.Transfers: false} {
-		target.FeatureLevel = level
-		if err := NewPlan(saved, target).AddUsers(nil, ""); strings.Contains(fmt.Sprint(err), "cluster upgrade") != refused {
-			t.Errorf("feature level %d: %v", level, err)
-		}
 	}
 }

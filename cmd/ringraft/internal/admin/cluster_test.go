@@ -220,12 +220,12 @@ func TestUpgradeCheckSaysWhatToDoNext(t *testing.T) {
 		want  string
 		ready bool
 	}{
-		{[]op.NodeStatus{node("n1", "up", 1), node("n2", "up", 0)}, "nothing to do", false},
-		{[]op.NodeStatus{node("n1", "up", 2), node("n2", "up", 0)}, "update n2", false},
-		{[]op.NodeStatus{node("n1", "up", 2), node("n2", "down", 0)}, "start n2", false},
-		{[]op.NodeStatus{node("n1", "up", 2), node("n2", "full", 2)}, "ringraft cluster upgrade", true},
+		{[]op.NodeStatus{node("n1", "up", 60), node("n2", "up", 60)}, "nothing to do", false},
+		{[]op.NodeStatus{node("n1", "up", 61), node("n2", "up", 60)}, "update n2", false},
+		{[]op.NodeStatus{node("n1", "up", 61), node("n2", "down", 0)}, "start n2", false},
+		{[]op.NodeStatus{node("n1", "up", 61), node("n2", "full", 61)}, "ringraft cluster upgrade", true},
 	} {
-		doc := newUpgradeDocument(placement.Map{FeatureLevel: 1, Settings: placement.Settings{DefaultPolicyChosen: true}}, tc.nodes)
+		doc := newUpgradeDocument(placement.Map{FeatureLevel: 60, Settings: placement.Settings{DefaultPolicyChosen: true}}, tc.nodes)
 		if !strings.Contains(doc.Summary, tc.want) || doc.Ready != tc.ready {
 			t.Errorf("%+v: %q, ready: %v; want %q, %v", tc.nodes, doc.Summary, doc.Ready, tc.want, tc.ready)
 		}

@@ -14,10 +14,10 @@ import (
 func TestTheDoctorFinds(t *testing.T) {
 	t.Parallel()
 	good := func() (placement.Map, []op.NodeStatus) {
-		m := placement.Map{FeatureLevel: 9, Nodes: []placement.Node{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}}
+		m := placement.Map{FeatureLevel: 61, Nodes: []placement.Node{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}}
 		var nodes []op.NodeStatus
 		for _, n := range m.Nodes {
-			nodes = append(nodes, op.NodeStatus{Node: n.ID, State: "up", Version: "v1", Features: 9, Time: 1000, Replicas: []op.ReplicaStatus{{Group: 1, Role: "follower", Limit: 1000}}})
+			nodes = append(nodes, op.NodeStatus{Node: n.ID, State: "up", Version: "v1", Features: 61, Time: 1000, Replicas: []op.ReplicaStatus{{Group: 1, Role: "follower", Limit: 1000}}})
 		}
 		nodes[0].Replicas[0].Role = "leader"
 		return m, nodes
@@ -30,7 +30,7 @@ func TestTheDoctorFinds(t *testing.T) {
 		"a node is down": {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[2] = op.NodeStatus{Node: "n3", State: down} }, ""},
 		"two nodes":      {func(m *placement.Map, _ []op.NodeStatus) { m.Nodes = m.Nodes[:2] }, "the cluster has fewer than three nodes"},
 		"two versions":   {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[1].Version = "v2" }, "the nodes run different versions"},
-		"an old level":   {func(m *placement.Map, _ []op.NodeStatus) { m.FeatureLevel = 8 }, "all nodes support a newer"},
+		"an old level":   {func(m *placement.Map, _ []op.NodeStatus) { m.FeatureLevel = 60 }, "all nodes support a newer"},
 		"clocks apart":   {func(_ *placement.Map, nodes []op.NodeStatus) { nodes[1].Time = 6000 }, "the clock of n2 is 5 s ahead of n1"},
 		"slow disks": {func(_ *placement.Map, nodes []op.NodeStatus) {
 			nodes[1].Slow = []op.SlowRequest{{Operation: "get", Total: 20_000, Waiting: 20_000}, {Operation: "set", Total: 90_000, Waiting: 1000, Log: 89_000}}

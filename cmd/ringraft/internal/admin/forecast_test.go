@@ -39,7 +39,6 @@ func TestAdviceToAddMemoryHasAFigure(t *testing.T) {
 
 		"no forecast for more memory: too few samples":              func(_ *placement.Map, r *op.ReplicaStatus) { r.Rules.Forecast = nil },
 		"no forecast for more memory: no leader of group 1 answers": func(_ *placement.Map, r *op.ReplicaStatus) { r.Role = "follower" },
-		"no forecast for more memory: the feature level is too low": func(m *placement.Map, _ *op.ReplicaStatus) { m.FeatureLevel = op.OldestFeatures },
 	} {
 		m := placement.Map{FeatureLevel: op.NewestFeatures, Groups: []placement.Group{{ID: 1}}}
 		replica := op.ReplicaStatus{Group: 1, Role: "leader", Bytes: 1 << 30, Limit: 1 << 30, Evicted: 1, EvictedPersistent: 1, Rules: &op.RuleReport{Forecast: counts}}

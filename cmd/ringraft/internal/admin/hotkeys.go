@@ -18,7 +18,7 @@ func hotKeysCommand(con *console.Console) *cli.Command {
 		Description: `Prints the keys that got the most requests in the last second, and which nodes clients asked for
 them. A key is shown if it gets 1% of a node's reads or writes, and about 500 reads or
 130 writes per second. The numbers are estimated from samples. Only administrators may run it,
-because key names can be sensitive. Needs feature level 33.
+because key names can be sensitive.
 
 Go clients spread their reads of a hot key over all nodes automatically.
 
@@ -34,7 +34,7 @@ Examples:
 			{
 				Name: "pin", Usage: "spread reads of a key over all nodes, before it is hot", ArgsUsage: "KEY",
 				Description: `For a key that will be hot soon, for example when a sale begins. Values stay as fresh as before.
-At most 32 keys can be pinned. Needs feature level 34.
+At most 32 keys can be pinned.
 
 Examples:
   ringraft hotkeys pin product:42`,

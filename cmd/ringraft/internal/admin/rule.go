@@ -30,7 +30,6 @@ func ruleCommand(con *console.Console) *cli.Command {
 		Usage: "give a key prefix its own eviction policy and quota",
 		Description: `A key follows the rule with the longest matching prefix in its database. Other keys follow the
 setting maxmemory-policy. A cluster can have a rule for each database, and 256 for prefixes.
-Needs feature level 42.
 
 Examples:
   ringraft rule set cache: --evict lru --max-bytes 64MiB
@@ -41,7 +40,7 @@ Examples:
 				Name: "set", Usage: "add or change a rule", ArgsUsage: "[PREFIX]",
 				Description: `The rule also applies to existing keys. Options that you leave out keep their values.
 A prefix at its quota evicts its own keys. If it cannot, its writes fail with OOM.
-Only --compress leaves existing values as they are, until they are written again. It needs feature level 60.
+Only --compress leaves existing values as they are, until they are written again.
 
 Examples:
   ringraft rule set cache: --evict lru --max-bytes 64MiB

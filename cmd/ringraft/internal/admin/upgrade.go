@@ -102,7 +102,7 @@ type upgradeDocument struct {
 type nodeVersion struct {
 	ID      string `json:"id"`
 	State   string `json:"state"`
-	Version string `json:"version,omitempty"`       // "" if the node does not answer, or is older than feature levels
+	Version string `json:"version,omitempty"`       // "" if the node does not answer
 	Level   uint64 `json:"feature_level,omitempty"` // the newest that the node knows
 }
 
@@ -147,7 +147,6 @@ func newUpgradeDocument(m placement.Map, nodes []op.NodeStatus) upgradeDocument 
 		if n.State == down {
 			silent = append(silent, n.Node)
 		} else {
-			v.Level = max(v.Level, op.FirstFeatures)
 			newest, common = max(newest, v.Level), min(common, v.Level)
 			if v.Level <= m.FeatureLevel {
 				old = append(old, n.Node)

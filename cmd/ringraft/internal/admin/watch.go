@@ -136,7 +136,7 @@ func clusterEventsCommand(con *console.Console) *cli.Command {
 		Name:  "events",
 		Usage: "print the cluster's event log",
 		Description: `Nodes that joined, left or were declared lost, replicas that moved, changed settings, upgrades,
-locks that were broken: the last 1,000 events, the oldest first. Needs feature level 7.
+locks that were broken: the last 1,000 events, the oldest first.
 
 JSON: a line per event, {"number","time","event",...}. time is in ms since the Unix epoch.
 event is cluster-formed, node-joined, node-leaving, node-staying, node-lost, node-removed,

@@ -45,7 +45,6 @@ func (j *journal) newLoader(ctx context.Context) (*loader, error) {
 }
 
 // claimLanes writes a journal's key in each lane, and returns for each group the condition that nobody else has written it since.
-// Release 1.2 has a journal in each of these keys, and stops at another owner.
 func (c *Cluster) claimLanes(ctx context.Context, journal string) (map[uint64]op.Compare, error) {
 	fences := map[uint64]op.Compare{}
 	for lane, key := range c.laneKeys(journal) {

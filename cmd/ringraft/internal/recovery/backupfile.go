@@ -25,8 +25,6 @@ type backupFile struct {
 	*os.File
 	name  string // for messages
 	shift backup.Shift
-	// compressed is that of a backup.Reader.
-	compressed bool
 
 	// These are nil unless the backup is converted.
 	conversion *backup.Conversion
@@ -54,7 +52,6 @@ func (f *backupFile) newReader() (*backup.Reader, error) {
 		return nil, console.Wrapf(err, "%s", f.name)
 	}
 	r.Shift = f.shift
-	r.Compressed = f.compressed
 	return r, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/server"
-	"github.com/ringraft/ringraft/server/transfer/backup"
 )
 
 // cachedKey uses few slots, since a restore sends a request for each.
@@ -100,42 +98,6 @@ func TestAFullCompressedClusterIsRestored(t *testing.T) {
 	}
 	small := newCompressingShell(t, op.XXHash, 1)
 	small.run("snapshot restore "+file).Check(t, console.ExitCondition, "", "too small")
-	wantPlainForAnOlderCluster(t, source, file, used)
-}
-
-func wantPlainForAnOlderCluster(t *testing.T, source *archivedShell, path string, used rule.Usage) {
-	file, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	older := source.node.Map()
-	older.FeatureLevel = op.Compression - 1
-	saved := backupFile{File: file, compressed: backup.TakesCompressed(older)}
-	summary, err := saved.summarize()
-	if err != nil {
-		t.Fatal(err)
-	}
-	demand := summary.Demand(older)
-	if need := demand.OfGroup(1) + demand.OfGroup(2); need < used.Bytes+used.Saved {
-		t.Errorf("an older cluster needs %d bytes, want the %d plain ones", need, used.Bytes+used.Saved)
-	}
-	records, err := saved.records()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dictionaries := newSentDictionaries(older)
-	err = records.EachSlot(func(slot uint16, records []op.Adopted) error {
-		own := restorable(records)
-		refill := op.Refill{Adopt: op.Adopt{OnSlot: slot, Records: append(dictionaries.takeMissing(slot, own), own...)}}
-		if err := refill.Check(older.Limits()); err != nil {
-			return err
-		}
-		return nil
-	})
-	if err != nil {
-		t.Errorf("an older cluster refuses the records: %v", err)
-	}
 }
 
 func TestCompressedKeysComeBackFromTheArchive(t *testing.T) {

@@ -202,7 +202,7 @@ func saveTo(ctx context.Context, cmd *console.Invocation, w *backup.Writer) erro
 			return fmt.Errorf("saving the cluster: %w", err)
 		}
 		if len(saved.Config) == 0 {
-			cmd.Note("this backup has no users and settings: the node runs release 1.1.0 or older, or they exceed %d MiB", op.MaxConfig>>20)
+			cmd.Note("this backup has no users and settings: they exceed %d MiB", op.MaxConfig>>20)
 		}
 		if err := w.Begin(saved); err != nil {
 			return fmt.Errorf("writing the backup: %w", err)

@@ -147,7 +147,7 @@ func wantsWholePlan(cmd *console.Invocation) bool { return cmd.JSON && cmd.CLI.B
 // planUndo completes options. It also returns the time of the instant.
 func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, when archive.When, options *undo.Options) (*undo.Plan, int64, error) {
 	lag := catchUp(ctx, cmd.Client)
-	if errors.Is(lag, client.ErrRefused) { // it needs the same right and feature level
+	if errors.Is(lag, client.ErrRefused) { // it needs the same right
 		return nil, 0, fmt.Errorf("undo is refused: %w", lag)
 	}
 	a, err := openArchive(ctx, cmd)

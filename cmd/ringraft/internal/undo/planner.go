@@ -84,7 +84,7 @@ func (p *planner) readClock(ctx context.Context) error {
 		return fmt.Errorf("reading the status of the cluster: %w", err)
 	}
 	for _, node := range nodes {
-		now := cmp.Or(node.Clock.Cluster, node.Time) // release 1.2 has no cluster time
+		now := node.Clock.Cluster
 		if now != 0 && (p.now == 0 || now < p.now) {
 			p.now = now
 		}
