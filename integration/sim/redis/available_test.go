@@ -9,59 +9,52 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/shard"
 )
 
-// TestSimAvailableReadsAreStaleOnlyWhileCutOff, also in a cluster whose nodes may not know the level.
 func TestSimAvailableReadsAreStaleOnlyWhileCutOff(t *testing.T) {
 	t.Parallel()
 	const keys = 40
-	for features, counted := range map[uint64]uint64{op.NewestFeatures: keys, op.MemoryRules - 1: 0} {
-		simcluster.InFakeTime(t, func(t *testing.T) {
-			c := simcluster.NewUnformed(t, 3, 6)
-			c.Tune = func(cfg *shard.Config) { cfg.Features = shard.Features{Oldest: op.OldestFeatures, Newest: features} }
-			c.Form()
-			write := func(value string) {
-				time.Sleep(5 * time.Second) // for elections
-				for i := range keys {
-					if _, err := c.From("n2").Set(t.Context(), strconv.Itoa(i), []byte(value)); err != nil {
-						t.Fatal(err)
-					}
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		c := simcluster.New(t, 3, 6)
+		write := func(value string) {
+			time.Sleep(5 * time.Second) // for elections
+			for i := range keys {
+				if _, err := c.From("n2").Set(t.Context(), strconv.Itoa(i), []byte(value)); err != nil {
+					t.Fatal(err)
 				}
 			}
-			read := func(want string, wantStale bool) {
-				t.Helper()
-				begun := time.Now()
-				for i := range keys {
-					ctx, stale := client.TrackStale(t.Context())
-					v, err := c.From("n1").Get(ctx, strconv.Itoa(i), client.At(client.Available))
-					if err != nil || string(v.Bytes) != want || stale() != wantStale {
-						t.Fatalf("key %d: %q, stale %v, %v; want %q, stale %v", i, v.Bytes, stale(), err, want, wantStale)
-					}
-				}
-				if took := time.Since(begun); took > time.Second {
-					t.Errorf("the reads took %v of fake time; want one wait for all groups", took)
+		}
+		read := func(want string, wantStale bool) {
+			t.Helper()
+			begun := time.Now()
+			for i := range keys {
+				ctx, stale := client.TrackStale(t.Context())
+				v, err := c.From("n1").Get(ctx, strconv.Itoa(i), client.At(client.Available))
+				if err != nil || string(v.Bytes) != want || stale() != wantStale {
+					t.Fatalf("key %d: %q, stale %v, %v; want %q, stale %v", i, v.Bytes, stale(), err, want, wantStale)
 				}
 			}
-			write("old")
-			read("old", false)
-			time.Sleep(time.Second)
-			c.Fabric.Isolate("n1")
-			write("new")
-			read("old", true)
-			c.Fabric.HealAll()
-			time.Sleep(20 * time.Second)
-			read("new", false)
-			var fallbacks uint64
-			for _, r := range c.StatusOf("n1").Replicas {
-				fallbacks += r.Fallbacks
+			if took := time.Since(begun); took > time.Second {
+				t.Errorf("the reads took %v of fake time; want one wait for all groups", took)
 			}
-			if fallbacks != counted {
-				t.Errorf("feature level %d: %d reads at level Fallback, want %d", features, fallbacks, counted)
-			}
-		})
-	}
+		}
+		write("old")
+		read("old", false)
+		time.Sleep(time.Second)
+		c.Fabric.Isolate("n1")
+		write("new")
+		read("old", true)
+		c.Fabric.HealAll()
+		time.Sleep(20 * time.Second)
+		read("new", false)
+		var fallbacks uint64
+		for _, r := range c.StatusOf("n1").Replicas {
+			fallbacks += r.Fallbacks
+		}
+		if fallbacks != keys {
+			t.Errorf("%d reads at level Fallback, want %d", fallbacks, keys)
+		}
+	})
 }
 
 func TestSimRedisClientsReadWithoutAMajority(t *testing.T) {

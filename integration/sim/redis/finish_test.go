@@ -7,10 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/shard"
 )
 
 // These tests are about the time between the reply to a Redis transaction over several groups, and its Finish.
@@ -179,19 +177,4 @@ func TestSimAnAcknowledgedTransactionOutlivesItsCoordinator(t *testing.T) {
 			}
 		})
 	}
-}
-
-// TestSimTheReplyWaitsForFinishBeforeAnUpgrade, because older nodes let session reads pass locks.
-func TestSimTheReplyWaitsForFinishBeforeAnUpgrade(t *testing.T) {
-	t.Parallel()
-	simcluster.InFakeTime(t, func(t *testing.T) {
-		sim := simcluster.NewUnformed(t, 3, 3)
-		sim.Tune = func(cfg *shard.Config) { cfg.Features.Newest = op.FewerRounds - 1 }
-		sim.Form()
-		c := newRoundsCluster(sim)
-		c.connect("n1").want(c.same(1), inMulti(c.each("INCR %s")...)...)
-		if locks := c.lockedKeys("n1"); locks != 0 {
-			t.Errorf("%d keys are locked after the reply", locks)
-		}
-	})
 }

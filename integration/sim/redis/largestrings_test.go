@@ -56,23 +56,15 @@ var partialChanges = []struct{ commands, reply string }{
 	{"BITOP OR a a b ; BITCOUNT a 0 0", ":2"},
 }
 
-// TestSimPartsOfLargeStringsAreLogged counts the bytes in the logs of one node. Before an upgrade, only the replies must be the same.
+// TestSimPartsOfLargeStringsAreLogged counts the bytes in the logs of one node.
 func TestSimPartsOfLargeStringsAreLogged(t *testing.T) {
 	t.Parallel()
 	const most = 2000 // bytes; a bitmap has 100,000
-	for _, tc := range []struct {
-		groups int
-		level  uint64
-	}{{1, op.NewestFeatures}, {4, op.NewestFeatures}, {4, op.StringParts - 1}} {
-		t.Run(fmt.Sprint("groups ", tc.groups, " level ", tc.level), func(t *testing.T) {
+	for _, groups := range []int{1, 4} {
+		t.Run(fmt.Sprint("groups ", groups), func(t *testing.T) {
 			simcluster.InFakeTime(t, func(t *testing.T) {
 				var logged atomic.Int64
-				c := newFarCluster(t, tc.groups)
-				tune := c.Tune
-				c.Tune = func(cfg *shard.Config) {
-					tune(cfg)
-					cfg.Features.Newest = tc.level
-				}
+				c := newFarCluster(t, groups)
 				c.Nodes["n1"].Wrap = func(shard.Store) shard.Store { return countingStore{c.Nodes["n1"].Store, &logged} }
 				c.open()
 				for _, events := range []string{`""`, "KEA"} {
@@ -86,7 +78,7 @@ func TestSimPartsOfLargeStringsAreLogged(t *testing.T) {
 							if got := lastText(replies); !strings.HasSuffix(got, change.reply+"\r\n") {
 								t.Errorf("%s at %s: %q, want %q", change.commands, site.name, got, change.reply)
 							}
-							if n := logged.Load(); n == 0 || n > most && tc.level >= op.StringParts {
+							if n := logged.Load(); n == 0 || n > most {
 								t.Errorf("%s at %s, with events %s: %d bytes were logged, want 1 to %d", change.commands, site.name, events, n, most)
 							}
 						}
@@ -106,26 +98,12 @@ func lastText(replies []redis.Reply) string {
 	return last.Text
 }
 
-// TestSimLargerLimitsBeginWithTheUpgrade: until then, the refusals say so. What is stored after it outlasts
-// a split, a restart and a move.
-func TestSimLargerLimitsBeginWithTheUpgrade(t *testing.T) {
+func TestSimLongKeysAndStringsOutlastASplitARestartAndAMove(t *testing.T) {
 	t.Parallel()
 	simcluster.InFakeTime(t, func(t *testing.T) {
-		c, newest := simcluster.NewUnformed(t, 3, 1), uint64(op.Transfers-1)
-		c.Tune = func(cfg *shard.Config) { cfg.Features = shard.Features{Oldest: op.OldestFeatures, Newest: newest} }
-		c.Form()
+		c := simcluster.New(t, 3, 1)
 		key := []byte("{limits}" + strings.Repeat("k", op.MaxLongKey-len("{limits}")))
 		bit := op.Splice{Key: []byte("bits"), At: op.MaxLongString - 1, Part: []byte{1}, Max: op.MaxLongString}
-		if res := c.At("n1", op.Set{Key: key}, op.Local); res.Err == nil || !strings.Contains(res.Err.Message, "4096 until you run ringraft cluster upgrade") {
-			t.Errorf("a long key before the upgrade: %v", res.Err)
-		}
-		if res := c.At("n1", bit, op.Local); !res.Err.Is(op.ErrRefused) {
-			t.Errorf("a long string before the upgrade: %v", res.Err)
-		}
-		newest = op.Transfers
-		c.RestartAll()
-		c.Do(op.Upgrade{}, op.Local)
-		time.Sleep(5 * time.Second)
 		c.Do(op.Set{Key: key, Value: []byte("v")}, op.Local)
 		c.Do(bit, op.Local)
 		c.Split(2)

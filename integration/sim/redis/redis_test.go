@@ -14,8 +14,6 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/redisload"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
-	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/shard"
 )
 
 // simFronts are the Redis fronts of all nodes.
@@ -60,12 +58,7 @@ func simulateRedisPrograms(t *testing.T, seed uint64) (counts *workload.Tally) {
 func holdRedisPrograms(t *testing.T, scene simcluster.Scene) *workload.Tally {
 	t.Logf("%+v", scene)
 	c := simcluster.NewUnformed(t, scene.Nodes, scene.Groups)
-	c.Tune = func(cfg *shard.Config) {
-		scene.Tune(cfg)
-		if scene.Seed%4 == 1 && !simcluster.HasWitness(scene.Seed) { // the log has commands instead of pages
-			cfg.Features.Newest = op.LargeTransactions - 1
-		}
-	}
+	c.Tune = scene.Tune
 	c.ChooseWitnesses(scene.Seed)
 	c.Fabric.SetDelay(scene.Delay)
 	nemesis, fronts := simcluster.NewNemesis(c, workload.NewDice(scene.Seed, 0), scene.Disks), &simFronts{cluster: c}

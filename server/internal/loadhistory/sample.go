@@ -46,8 +46,7 @@ func newReading(at time.Time, nodes []op.NodeStatus) reading {
 		if node.State == "down" {
 			continue
 		}
-		estimate := usage.Histogram(node.Requests).Total() // release 1.0.0 reports nothing else
-		r.nodes[node.Node] = nodeCounters{cmp.Or(node.Answered, estimate), node.Durations}
+		r.nodes[node.Node] = nodeCounters{node.Answered, node.Durations}
 		for _, s := range node.Replicas {
 			if s.Cold || s.Waking { // when it has woken, it counts old removals again
 				continue

@@ -69,7 +69,7 @@ func aclSetUser(c *Client, q command.Request, r *wire.Reply) error {
 				return op.SetUser{}, wire.Error("ERR Error in ACL SETUSER modifier '" + string(word[:min(len(word), 128)]) + "': " + wrong)
 			}
 		}
-		return rules.change(m.FeatureLevel), nil
+		return rules.change(), nil
 	}
 	ctx, cancel := c.Session.Time.Usual()
 	defer cancel()

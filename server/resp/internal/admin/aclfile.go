@@ -97,9 +97,8 @@ func (s *Server) AccountOf(user startup.User) (access.Account, error) {
 			return access.Account{}, errors.New(wrong)
 		}
 	}
-	m := s.Cluster.Map()
-	change := rules.change(m.FeatureLevel)
-	if err := change.Check(m.Limits()); err != nil {
+	change := rules.change()
+	if err := change.Check(s.Cluster.Map().Limits()); err != nil {
 		return access.Account{}, err
 	}
 	return change.Account, nil

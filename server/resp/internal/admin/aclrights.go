@@ -5,7 +5,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat"
 )
 
 // This file turns an account into rules, and the rules back into an account. An account that no word has changed keeps its rights.
@@ -65,11 +64,9 @@ func ordinaryCommands(rights access.Rights) []string {
 // allows reports whether rule is the only one for commands.
 func (r *aclRules) allows(rule string) bool { return slices.Equal(r.Commands, []string{rule}) }
 
-// change returns the operation that stores the rules, for a cluster at a feature level.
-func (r *aclRules) change(level uint64) op.SetUser {
-	if compat.At(level).Tenants {
-		r.passwords.dropRepeated()
-	}
+// change returns the operation that stores the rules.
+func (r *aclRules) change() op.SetUser {
+	r.passwords.dropRepeated()
 	a := r.Account
 	a.Secrets = r.passwords.secrets()
 	a.Rights = r.before

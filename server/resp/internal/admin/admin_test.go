@@ -13,7 +13,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/memory/budget"
-	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/session"
@@ -35,7 +34,7 @@ func TestLongRulesTakeLittle(t *testing.T) {
 			t.Fatalf("pattern %d: %q", i, wrong)
 		}
 	}
-	if a := r.change(op.NewestFeatures).Account; len(a.Secrets) != access.MaxSecrets || a.Check() != nil {
+	if a := r.change().Account; len(a.Secrets) != access.MaxSecrets || a.Check() != nil {
 		t.Errorf("the user has %d secrets, %v; want the newest %d", len(a.Secrets), a.Check(), access.MaxSecrets)
 	}
 }

@@ -156,13 +156,17 @@ func (s *sorting) bounds(size int) (from, to int) {
 
 // inputOfSort returns all elements of a collection. It reads a large one in parts, so that it takes no memory before it has got that.
 func (t *Tx) inputOfSort(key []byte, kind string) (all [][]byte, err error) {
+	read := "lrange"
+	if kind == "zset" {
+		read = "zrange"
+	}
 	switch paged := t.HasPages(key); {
 	case !paged && kind == "set":
 		return t.list(key, "smembers")
 	case !paged:
-		return t.list(key, transfers[kind].read, words("0", "-1")...)
+		return t.list(key, read, words("0", "-1")...)
 	}
-	parts := t.rangeParts(key, transfers[kind].read)
+	parts := t.rangeParts(key, read)
 	if kind == "set" {
 		parts = t.scanParts(key, "sscan")
 	}

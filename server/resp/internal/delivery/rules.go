@@ -17,7 +17,7 @@ type mapRules struct {
 
 // Covers reports whether a blocking pop of these keys comes back if its reply is lost. A rule can turn that off.
 func (t *Tracker) Covers(keys ...[]byte) bool {
-	return !slices.ContainsFunc(keys, func(key []byte) bool { return t.ruleOf(key).NoRedelivery }) && t.Enabled()
+	return !slices.ContainsFunc(keys, func(key []byte) bool { return t.ruleOf(key).NoRedelivery })
 }
 
 // CoversAllPops reports whether the same holds for the pops of a key that do not block. It does until the cluster is upgraded to a level at

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
@@ -18,8 +17,7 @@ import (
 // transaction.
 func Del(c *Client, q command.Request, r *wire.Reply) error {
 	cluster := c.server.cfg.Cluster
-	deletesWhenFull := compat.At(cluster.Map().FeatureLevel).Routine // a transaction does
-	if len(q.Args) > op.MaxKeys || !deletesWhenFull {
+	if len(q.Args) > op.MaxKeys {
 		return c.deleteInSteps(q, r)
 	}
 	removal := op.MDelete{Keys: q.Args}

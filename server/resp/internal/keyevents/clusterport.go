@@ -124,7 +124,7 @@ func (f *ownFeed) run(ctx context.Context, started func()) {
 }
 
 func (f *ownFeed) read(ctx context.Context, at changefeed.Attempt) (changefeed.Page, error) {
-	o := op.Follow{Key: []byte(f.notifier.eventPrefix()), Prefix: true, From: at.From, Limit: op.MaxKeys}
+	o := op.Follow{Key: []byte(op.NamedChanges), Prefix: true, From: at.From, Limit: op.MaxKeys}
 	opts := caller.Options{User: access.System}
 	if at.Starts() {
 		opts.Level = op.Session

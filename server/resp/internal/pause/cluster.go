@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// Mark is the first byte of this package's messages. Release 1.1.0 refuses them as malformed.
+	// Mark is the first byte of this package's messages.
 	Mark = 'p'
 	// drainTimeout bounds the wait for running writes. It is shorter than the time limit of a call to another node.
 	drainTimeout = 4 * time.Second
@@ -28,7 +28,7 @@ const (
 type Change struct {
 	Mode   Mode          `codec:"mode"`
 	Length time.Duration `codec:"length"`
-	Origin Origin        `codec:"origin"` // releases up to 1.3 neither send nor read it
+	Origin Origin        `codec:"origin"`
 }
 
 // Origin tells when a pause ends early. In Redis, a pause is a state of one server, which its successor does not have.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
@@ -46,7 +45,7 @@ func (p *Pipeline) awaitReplyMemory(u *unit) {
 	err := p.awaitMemory(budget.Computing, int(u.lacks), nil)
 	switch {
 	case err == nil:
-	case budget.IsFinal(err) && compat.At(p.front.Cluster.Map().FeatureLevel).LargeTransactions:
+	case budget.IsFinal(err):
 		u.lacks = 0
 		u.repeatOnPages()
 	default:

@@ -29,7 +29,7 @@ type registration struct {
 	Room   int    `codec:"room"`   // for the topics, see topicName.cost
 }
 
-// announcement updates a directory. The answer is a receipt. Up to release 1.2, it is empty unless the registration is outdated.
+// announcement updates a directory. The answer is a receipt.
 type announcement struct {
 	Registration registration `codec:"registration"`
 	Number       uint64       `codec:"number"` // grows within a registration
@@ -47,7 +47,7 @@ type receipt struct {
 }
 
 func decodeReceipt(answer []byte) (r receipt) {
-	if err := op.DecodeDetail(answer, &r); err != nil { // an older release, which may have filtered just now
+	if err := op.DecodeDetail(answer, &r); err != nil { // the node may have filtered just now
 		return receipt{Outdated: len(answer) > 0}
 	}
 	return r

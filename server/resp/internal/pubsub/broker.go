@@ -11,7 +11,7 @@
 //  2. That node announces all its topics, and then each change. It confirms a subscription after the announcement has arrived.
 //  3. It does not wait for a slow node. Instead, it asks that node to send all messages.
 //
-// A node without a valid directory gets all messages. It may have just started, have too many topics, or run release 1.1.0.
+// A node without a valid directory gets all messages. It may have just started, or have too many topics.
 //
 // See docs/decisions/0100-slow-machines.md.
 package pubsub
@@ -106,7 +106,7 @@ const (
 	ListChannels                        // those that match Channel, a pattern, or all if it is nil
 	ListPatterns
 
-	// Only nodes send these. Releases up to 1.2 ignore them.
+	// Only nodes send these.
 	commitFence   // Commit has a message to Channel
 	gapNotice     // messages were lost
 	backlogOpen   // the sender has a backlog for the node in Channel
@@ -129,7 +129,7 @@ type Message struct {
 	Age      time.Duration  `codec:"age,omitempty"` // how long it has waited on a link. It is not for younger subscriptions
 	Commit   *op.GroupIndex `codec:"commit,omitempty"`
 
-	// These are a messagelog.Publisher, see epochs.go. Releases up to 1.3.0 ignore them.
+	// These are a messagelog.Publisher, see epochs.go.
 	Publisher uint64 `codec:"p,omitempty"`
 	Epoch     uint64 `codec:"e,omitempty"`
 }
@@ -321,10 +321,6 @@ func (h *Broker) Size(kind TopicKind) int {
 func (h *Broker) Deliver(list []Message) []Answer {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.deliverLocked(list)
-}
-
-func (h *Broker) deliverLocked(list []Message) []Answer {
 	tallies := make([]Answer, len(list))
 	for i, n := range list {
 		tallies[i] = h.answerLocked(n)

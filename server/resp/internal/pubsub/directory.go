@@ -19,7 +19,7 @@ const (
 )
 
 // directory lists the topics of one other node. It is valid only while the connection lasts on which this node has registered. After
-// that, the other node may have restarted, perhaps with a release that announces nothing.
+// that, the other node may have restarted.
 type directory struct {
 	mu           sync.Mutex
 	connection   uint64 // see peers.Set.Connection

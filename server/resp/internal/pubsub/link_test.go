@@ -4,8 +4,6 @@ import (
 	"math"
 	"testing"
 	"time"
-
-	"github.com/ringraft/ringraft/internal/op"
 )
 
 func (in *inbox) want(t *testing.T, messages int64, disconnected bool) {
@@ -16,20 +14,15 @@ func (in *inbox) want(t *testing.T, messages int64, disconnected bool) {
 }
 
 func TestALostAnswerRepeatsNoMessage(t *testing.T) {
-	for name, old := range map[string]bool{"this release": false, "an older one": true} {
-		t.Run(name, func(t *testing.T) {
-			withCluster(t, func(t *testing.T, c *testCluster) {
-				in := c.node("n2").subscribe(ChannelTopic, "news")
-				c.node("n2").old.Store(old)
-				c.node("n2").mute.Store(3)
-				for range 5 {
-					c.node("n1").Send(t.Context(), publication("news"))
-				}
-				c.maintain()
-				in.want(t, 5, false)
-			})
-		})
-	}
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		in := c.node("n2").subscribe(ChannelTopic, "news")
+		c.node("n2").mute.Store(3)
+		for range 5 {
+			c.node("n1").Send(t.Context(), publication("news"))
+		}
+		c.maintain()
+		in.want(t, 5, false)
+	})
 }
 
 func TestABacklogIsDeliveredOrItsLossDisconnects(t *testing.T) {
@@ -87,19 +80,6 @@ func TestALateAnnouncementDisconnectsOnlyAfterAMessage(t *testing.T) {
 			in.want(t, 0, published)
 		}
 		known.want(t, 0, false)
-	})
-}
-
-func TestAMissingCallOfAnOlderReleaseDisconnects(t *testing.T) {
-	withCluster(t, func(t *testing.T, c *testCluster) {
-		in := c.node("n2").subscribe(ChannelTopic, "news")
-		for _, number := range []uint64{7, 8, 10} {
-			call := delivery{Start: 1, Number: number, Notices: []Message{publication("news")}}
-			if _, err := c.node("n2").Handle("n1", op.EncodeDetail(call)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		in.want(t, 2, true)
 	})
 }
 

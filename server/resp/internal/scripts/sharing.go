@@ -29,7 +29,7 @@ const (
 	errNoScript = wire.Error("NOSCRIPT No matching script. Please use EVAL.")
 )
 
-// message loads scripts, asks for one, or flushes. Nodes before release 1.3 ignore More and Marked.
+// message loads scripts, asks for one, or flushes.
 type message struct {
 	Loaded string   `codec:"loaded,omitempty"` // the text of a script
 	More   []string `codec:"more,omitempty"`   // further ones
