@@ -132,3 +132,6 @@ func toFront[E any](s []E, i int) {
 	copy(s[1:i+1], s[:i])
 	s[0] = front
 }
+
+// IsTooOld reports whether the cluster must raise its feature level before this version serves it. An empty map is not too old.
+func (m Map) IsTooOld() bool { return m.Epoch != 0 && !compat.Allows(m.FeatureLevel, compat.Oldest) }

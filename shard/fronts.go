@@ -39,7 +39,7 @@ func (n *Node) Leader(slot uint16) (node string, reign context.Context) {
 	return n.leaders.Of(n.GroupOf(slot))
 }
 
-// Tell sends a message to the same front of another node, and returns its answer. An older node, or one without that front, does not
+// Tell sends a message to the same front of another node, and returns its answer. A node without that front does not
 // answer it. Before Start has ended, Tell sends nothing.
 func (n *Node) Tell(ctx context.Context, node string, message []byte) ([]byte, error) {
 	if n.meta.Load() == nil {

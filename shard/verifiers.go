@@ -13,7 +13,7 @@ func (n *Node) newVerifierExchange() *login.Exchange {
 		Verifiers: n.cluster.Users.Verifiers(), Hashes: n.slowHashes, Others: n.Others,
 		Call: func(ctx context.Context, node string, m login.Message) (entries []login.Entry) {
 			if err := n.peers.Ask(ctx, node, peercall.Verifiers, m, &entries); err != nil {
-				return nil // the node is down, or of an older release
+				return nil // the node is down
 			}
 			return entries
 		},

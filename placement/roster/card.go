@@ -14,7 +14,7 @@ import (
 
 // Card is what a node says about itself.
 type Card struct {
-	// Start is random for each process, and Number grows with its cards. Both are 0 if the card was made from an older release's status.
+	// Start is random for each process, and Number grows with its cards.
 	Start  uint64 `codec:"start"`
 	Number uint64 `codec:"number"`
 

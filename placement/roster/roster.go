@@ -216,7 +216,7 @@ func (r *Roster) exchange(node string, own Card) {
 		r.receiveLocked(p, card)
 	}
 	p.doubtful = p.doubtful || err != nil
-	if err != nil || card.Start == 0 { // an older release sends no news, so each round asks it
+	if err != nil {
 		p.sent = nil
 	} else if p.skipped {
 		r.Notify()

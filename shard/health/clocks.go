@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -47,9 +46,6 @@ func (d *diagnosis) checkClocks(m placement.Map, answers []op.NodeStatus) (sente
 	}
 	d.add(ClocksDiffer, noGroup, slow.Node)
 	sentence = "the cluster's time is " + aheadOrBehind(-slow.Clock.Step) + " the clocks of its nodes: "
-	if !compat.At(m.FeatureLevel).ClusterTime {
-		return sentence + "run ringraft cluster upgrade, so that it follows them"
-	}
 	return sentence + "it follows them within seconds"
 }
 
@@ -71,9 +67,6 @@ func (d *diagnosis) checkGroupTimes(m placement.Map, answers []op.NodeStatus) (s
 		return ""
 	}
 	d.add(ClocksDiffer, noGroup, leader)
-	if !compat.At(m.FeatureLevel).ClusterTime {
-		return sentence + "run ringraft cluster upgrade, which sets it right"
-	}
 	return sentence + "its leader sets it right within seconds"
 }
 

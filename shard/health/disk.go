@@ -216,7 +216,7 @@ func (w *DiskWatch) compare(ctx context.Context, own time.Duration) {
 	}
 }
 
-// majorityTime returns how fast a majority writes without this node. Nodes without recent writes do not count, nor those of release 1.1.0.
+// majorityTime returns how fast a majority writes without this node. Nodes without recent writes do not count.
 func (w *DiskWatch) majorityTime(ctx context.Context) (_ time.Duration, known bool) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -101,10 +100,10 @@ func (c *StopCheck) MayStop(ctx context.Context) error {
 		return err
 	}
 	told := c.HasStopRequest()
-	answers, err := c.look(ctx, told)
+	answers, err := c.look(ctx)
 	if told && err == nil {
 		c.claim()
-		answers, err = c.look(ctx, told)
+		answers, err = c.look(ctx)
 	}
 
 	c.mu.Lock()
@@ -157,19 +156,11 @@ func (c *StopCheck) endCheckLocked(answer error) {
 }
 
 // look asks the neighbours. The error says why this node must not stop.
-func (c *StopCheck) look(ctx context.Context, told bool) ([]op.NodeStatus, error) {
+func (c *StopCheck) look(ctx context.Context) ([]op.NodeStatus, error) {
 	answers := c.Statuses(ctx, Neighbours(c.Self, *c.Map()))
 	var away []string
-	for i := range answers {
-		s := &answers[i]
-		if s.Node == c.Self {
-			continue
-		}
-		stopsWithoutClaim := s.ToldToStop && !s.Witness && !compat.At(s.Features).Machines
-		if told && stopsWithoutClaim {
-			s.State = StateDraining
-		}
-		if s.State == StateDraining || s.State == StateDown {
+	for _, s := range answers {
+		if s.Node != c.Self && (s.State == StateDraining || s.State == StateDown) {
 			away = append(away, s.Node)
 		}
 	}

@@ -59,7 +59,7 @@ type Options struct {
 	User  *access.User
 	Level op.Level // of a read
 	Age   uint64   // that the level Bounded allows, in ms
-	// NoTouch says that a read is no use of its keys, see op.Request. It is ignored below feature level 60.
+	// NoTouch says that a read is no use of its keys, see op.Request.
 	NoTouch bool
 	// Seen is what the client has seen of the cluster. Reads at level Session return nothing older.
 	// The answer is noted there. It may be nil for other levels.

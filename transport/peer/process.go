@@ -86,7 +86,7 @@ func (p *process) dropClosed() {
 }
 
 func (p *process) retirePredecessor() {
-	if p.answered != p.number && p.answered != 0 { // all processes of releases up to 1.3.0 have the number 0
+	if p.answered != p.number && p.answered != 0 { // 0: no process has answered yet
 		p.retired = append(p.retired, p.answered)
 		p.retired = p.retired[max(len(p.retired)-maxRetired, 0):]
 	}

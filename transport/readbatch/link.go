@@ -13,7 +13,7 @@ const (
 	callTimeout = 200 * time.Millisecond
 	// callBytes end a call.
 	callBytes = 256 << 10
-	// After a failed call, a node gets none for a pause, which doubles each time. It may be down, far away, or of release 1.4.
+	// After a failed call, a node gets none for a pause, which doubles each time. It may be down, or far away.
 	firstPause, maxPause = 100 * time.Millisecond, 10 * time.Second
 )
 

@@ -130,7 +130,7 @@ func (n *announcer) listenerLocked(id raft.ServerID) *listener {
 }
 
 // unreadReporter is a transport that tells a leader with each stored append whether nobody reads the follower. It uses the answer's
-// NoRetryBackoff, which Raft heeds only in a refusal. So older releases ignore it, and count as read.
+// NoRetryBackoff, which Raft heeds only in a refusal.
 type unreadReporter interface{ ReportUnread(unread func() bool) }
 
 // noteStored takes a follower's answer to an append that it has stored.

@@ -124,12 +124,8 @@ func (f Facts) decideWithoutMap() Decision {
 func (f Facts) provenAddresses() map[string]string {
 	addresses := map[string]string{}
 	for _, a := range f.Answers {
-		if !f.Disk.isMember(a.Greeting) {
-			continue
-		}
-		addresses[a.Greeting.Node] = a.Greeting.Peer
-		if a.Greeting.Peer == "" {
-			addresses[a.Greeting.Node] = a.Address
+		if f.Disk.isMember(a.Greeting) {
+			addresses[a.Greeting.Node] = a.Greeting.Peer
 		}
 	}
 	return addresses

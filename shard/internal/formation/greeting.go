@@ -24,13 +24,12 @@ type Greeting struct {
 	Witness     bool              `codec:"witness,omitempty"`
 	Restore     bool              `codec:"restore,omitempty"` // see Flags
 
-	// Releases up to 1.3.0 send none of these.
 	Machine     string `codec:"machine,omitempty"`
 	Fingerprint string `codec:"fingerprint,omitempty"` // tells clusters apart without revealing their ids
 	SameAddress bool   `codec:"sameAddress,omitempty"` // the cluster lists the asker's id at the asker's address
 	AskerRan    bool   `codec:"askerRan,omitempty"`    // the asker's incarnation may have voted in the cluster
 
-	// Nor these, which only members get.
+	// Only members get these.
 	Peer      string            `codec:"peer,omitempty"`      // the node's own address
 	Epoch     uint64            `codec:"epoch,omitempty"`     // of its map
 	Addresses map[string]string `codec:"addresses,omitempty"` // where it dials the other members

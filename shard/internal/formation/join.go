@@ -28,7 +28,7 @@ func (f Facts) affinityOf(g Greeting) affinity {
 	return unlisted
 }
 
-// closestCluster returns the answers of the cluster with the highest affinity. Releases up to 1.3.0 have no fingerprint, and count for any.
+// closestCluster returns the answers of the cluster with the highest affinity. An answer without a fingerprint counts for any.
 func (f Facts) closestCluster() (answers []Answer, best affinity, ambiguous bool) {
 	for _, a := range f.Answers {
 		best = max(best, f.affinityOf(a.Greeting))

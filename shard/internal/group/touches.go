@@ -25,7 +25,7 @@ func (g *Group) touchesFor(time int64, unapplied int) [][]byte {
 	last := len(parts) - 1
 	for _, keys := range parts[:last] {
 		var entry op.EntryBuilder
-		entry.AddMarked(Encode(carrier()), g.AppendMarks([]byte{}, carrier()))
+		entry.AddMarked(Encode(carrier()), g.Hash.AppendMarks([]byte{}, carrier()))
 		g.Raft.Propose(entry.Build(time, keys), func(consensus.Result) {}) // after a failure, the records stay endangered
 	}
 	return parts[last]

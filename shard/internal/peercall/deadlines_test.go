@@ -2,7 +2,6 @@ package peercall
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -13,16 +12,12 @@ import (
 type echoNetwork struct {
 	Network
 	delay time.Duration
-	old   bool // the other node knows no deadlines
 }
 
 func (n *echoNetwork) Call(_ context.Context, _ string, request []byte) ([]byte, error) {
 	time.Sleep(n.delay)
 	if Kind(request[0]) != Timed {
 		return request, nil
-	}
-	if n.old {
-		return nil, errors.New("call kind 60 " + UnknownKind)
 	}
 	kind, body, err := OpenTimed(request[1:], time.Now().UnixMilli())
 	return append([]byte{byte(kind)}, body...), err
@@ -31,7 +26,6 @@ func (n *echoNetwork) Call(_ context.Context, _ string, request []byte) ([]byte,
 func TestLateCallsAreRefusedUnlessAllAreLate(t *testing.T) {
 	const busy, late = 100 * time.Millisecond, time.Second
 	for name, tc := range map[string]struct {
-		old     bool
 		queued  time.Duration
 		delays  []time.Duration
 		refused []int
@@ -40,10 +34,9 @@ func TestLateCallsAreRefusedUnlessAllAreLate(t *testing.T) {
 		"a distant node":     {delays: []time.Duration{late, late, late, late, late, slowTime, late}, refused: []int{0, 1, 2, 3, 6}},
 		"a busy node stalls": {delays: []time.Duration{busy, busy, busy, late, busy}, refused: []int{0, 1, 3}},
 		"the sender stalls":  {queued: late, delays: []time.Duration{0}, refused: []int{0}},
-		"an earlier release": {old: true, delays: []time.Duration{0, late}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			network := &echoNetwork{old: tc.old}
+			network := &echoNetwork{}
 			c := New(Config{Clock: func() int64 { return time.Now().UnixMilli() }})
 			c.Connect(network)
 			var refused []int

@@ -11,7 +11,7 @@
 // # Invariants
 //
 //   - The number and the encoding of a call never change, since nodes of different releases share a cluster.
-//   - An older node refuses a new kind, see [IsUnknownKind].
+//   - An older node refuses a new kind. So a new kind needs a feature level.
 //   - A failed change has an unknown outcome, unless the network knows that nobody has handled the call (errors.go).
 //
 // See docs/decisions/0029-peer-port.md.

@@ -46,7 +46,7 @@ const (
 	Join          Kind = 15 // to join the cluster: a formation.JoinRequest → formation.JoinResponse; also for non-members
 	GroupEntry    Kind = 16 // the id of a group, for the meta leader → what the newest map says of it
 	Map           Kind = 18 // the epoch of the caller's map → a newer one, or nothing
-	Backup        Kind = 30 // for a group's leader: a backup.Call → backup.Answer. Release 1.0.0 has 19 instead
+	Backup        Kind = 30 // for a group's leader: a backup.Call → backup.Answer
 	ReadCopy      Kind = 20 // an op.ReadSaved for this node → copies.Part
 	Seed          Kind = 23 // create a replica of a new group: a split.SeedRequest → split.ChildStatus
 	ParentEntries Kind = 24 // entries for a new group, and how far is it? A split.EntriesRequest → split.ChildStatus

@@ -141,7 +141,7 @@ func (w *Writer) queueWrite(req op.Request, reply op.Replier) {
 		reply.Reply(op.Fail(errReserved()))
 	default:
 		raw := bytes.Clone(req.Raw)
-		marks := w.Group.AppendMarks([]byte{}, req.Op)
+		marks := w.Group.Hash.AppendMarks([]byte{}, req.Op)
 		due := w.Group.DueTime(req.Op)
 		w.Group.Reservations.Queue(keys, func() {
 			w.Group.Flusher.Unreserve(size)

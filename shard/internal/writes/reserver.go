@@ -60,7 +60,7 @@ func (r *Reserver) ask(ctx context.Context, named string, c ReservationCall) (a 
 	if leader == r.Self {
 		a = r.Handle(ctx, leader, c)
 	} else if r.Reachable(leader) {
-		_ = r.Peers.Ask(ctx, leader, peercall.Reserve, c, &a) // release 1.0.0 does not know the call
+		_ = r.Peers.Ask(ctx, leader, peercall.Reserve, c, &a) // a failure leaves the answer empty
 	}
 	return a
 }
