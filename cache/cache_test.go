@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringraft/ringraft/cache"
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
 )
@@ -279,7 +280,7 @@ func TestAUserWithAPrefixCanUseAllOfIt(t *testing.T) {
 	cluster, first := start(t, 2)
 	secret, kept := access.NewSecret()
 	addUser := func(by *process, name string, rights access.Rights) *process {
-		if err := by.SetUser(t.Context(), op.SetUser{Account: access.Account{Name: name, Secrets: []access.Secret{kept}, Rights: rights}}); err != nil {
+		if err := direct.Of(by.Client).Change(t.Context(), op.SetUser{Account: access.Account{Name: name, Secrets: []access.Secret{kept}, Rights: rights}}); err != nil {
 			t.Fatal(err)
 		}
 		return newProcess(t, cluster, client.Config{User: name, Secret: secret})
@@ -300,7 +301,7 @@ func TestAUserWithAPrefixCanUseAllOfIt(t *testing.T) {
 		t.Errorf("the near cache of another prefix: %v", err)
 	}
 	claim := op.ClaimLoads{Loads: []op.Load{{Key: []byte("bank:1")}}, Owner: 1, TTL: 1000}
-	if _, err := shop.Ask(t.Context(), claim, client.Local); !errors.Is(err, client.ErrRefused) {
+	if _, err := direct.Of(shop.Client).Ask(t.Context(), claim, client.Local); !errors.Is(err, client.ErrRefused) {
 		t.Errorf("the lease of another prefix: %v", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
@@ -119,7 +120,7 @@ func TestOnlyTheClusterItselfIsUsed(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		_, err := c.Get(ctx, "k")
-		for _, err := range []error{err, c.SetConfig(ctx, "max-bytes", "1GiB"), c.Expire(ctx, "k", time.Hour)} {
+		for _, err := range []error{err, direct.Of(c).SetConfig(ctx, "max-bytes", "1GiB"), c.Expire(ctx, "k", time.Hour)} {
 			if !errors.Is(err, client.ErrUnavailable) {
 				t.Errorf("while the names lead to %q: %v, want %v", elsewhere, err, client.ErrUnavailable)
 			}

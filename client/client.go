@@ -8,12 +8,14 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // Client talks to one cluster. Make it with [New], share it, and close it.
 type Client struct {
+	door
 	cfg    Config
 	caller *caller.Caller
 	seen   *caller.Seen        // what the answers to this client have shown
@@ -22,7 +24,7 @@ type Client struct {
 	aside  *cacheaside.Cluster // has the near caches
 	loads  *cacheaside.Loads   // see GetOrLoad
 	sums   *sums               // see Counter
-	gate   caller.ReadGate     // see Counted; nil is none
+	gate   caller.ReadGate     // see direct.Client.Counted; nil is none
 }
 
 // New asks the endpoints for the cluster map, one after another, and returns a client of that
@@ -74,19 +76,6 @@ func open(ctx context.Context, cfg Config, connect func(context.Context, string)
 	return c, nil
 }
 
-// Within returns a client that uses the caller of a node for a user. It shares what seen has seen. The fronts of a node use
-// it. Do not close it.
-func Within(cluster *caller.Caller, seen *caller.Seen, user *access.User) *Client {
-	return newClient(Config{}, cluster, seen, user)
-}
-
-// Counted returns a client within a node whose single reads pass a gate. The fronts count the memory of their answers so.
-func (c *Client) Counted(gate caller.ReadGate) *Client {
-	counted := *c
-	counted.gate = gate
-	return &counted
-}
-
 func newClient(cfg Config, cluster *caller.Caller, seen *caller.Seen, user *access.User) *Client {
 	c := &Client{cfg: cfg, caller: cluster, seen: seen, user: user, sums: new(sums)}
 	c.aside = &cacheaside.Cluster{Caller: cluster, Seen: seen, User: user}
@@ -107,11 +96,18 @@ func (c *Client) Close() error {
 // sessions. A session stays if one of its writes is under way, or has an unknown outcome.
 func (c *Client) EndSessions(ctx context.Context) error { return c.caller.EndSessions(ctx) }
 
+// Map asks a node for the cluster map. The caller must not change the map.
+func (c *Client) Map(ctx context.Context) (placement.Map, error) {
+	return c.caller.FetchMap(ctx)
+}
+
+func (c *Client) slotHash() op.Hash { return c.caller.Map().Hash }
+
 // do does an operation. level is that of a read.
 func (c *Client) do(ctx context.Context, o op.Op, level Level) (op.Result, error) {
 	if txn, ok := o.(op.Txn); !ok || !c.caller.Oversized(txn) { // else its coordinator checks it
 		limits := caller.Limits
-		limits.Hash = c.SlotHash()
+		limits.Hash = c.slotHash()
 		if err := o.Check(limits); err != nil {
 			return op.Result{}, err
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
@@ -180,7 +181,7 @@ func TestNodesComeBackElsewhere(t *testing.T) {
 	nodes := server.NewLocal(t, server.LocalConfig{Slots: testhash.Hash().String(), Nodes: 3, Groups: 1})
 	c := connectTo(t, nodes, client.Config{})
 	for i, id := range []string{"n1", "n2", "n3"} {
-		must[string](t)(c.Transfer(t.Context(), 1, id))
+		must[string](t)(direct.Of(c).Transfer(t.Context(), 1, id))
 		must[uint64](t)(c.Set(t.Context(), "k", []byte(id)))
 		old := nodes.Endpoints()[i]
 		nodes.Stop(id)
@@ -234,21 +235,21 @@ func TestClusterCalls(t *testing.T) {
 	t.Parallel()
 	_, c := startLocal(t, server.LocalConfig{Slots: testhash.Hash().String(), Nodes: 3})
 	ctx := t.Context()
-	if leader := must[string](t)(c.Transfer(ctx, 2, "n1")); leader != "n1" {
+	if leader := must[string](t)(direct.Of(c).Transfer(ctx, 2, "n1")); leader != "n1" {
 		t.Errorf("new leader = %s, want n1", leader)
 	}
-	if leader := must[string](t)(c.Transfer(ctx, 2, "")); leader != "n2" && leader != "n3" {
+	if leader := must[string](t)(direct.Of(c).Transfer(ctx, 2, "")); leader != "n2" && leader != "n3" {
 		t.Errorf("new leader = %s, want another one", leader)
 	}
-	if err := c.SetConfig(ctx, "max-bytes", "1GiB"); err != nil {
+	if err := direct.Of(c).SetConfig(ctx, "max-bytes", "1GiB"); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.SetConfig(ctx, "no-such", "1"); !errors.Is(err, client.ErrRefused) {
+	if err := direct.Of(c).SetConfig(ctx, "no-such", "1"); !errors.Is(err, client.ErrRefused) {
 		t.Errorf("unknown setting: err = %v, want %v", err, client.ErrRefused)
 	}
 	for must[placement.Map](t)(c.Map(ctx)).Settings.MaxBytes != 1<<30 { // until the node that is asked has it
 	}
-	status := must[[]op.NodeStatus](t)(c.Status(ctx))
+	status := must[[]op.NodeStatus](t)(direct.Of(c).Status(ctx))
 	if len(status) != 3 || status[0].Node != "n1" || len(status[0].Replicas) != 5 {
 		t.Errorf("status = %+v, want three nodes with five replicas each", status)
 	}

@@ -120,8 +120,3 @@ func (a Answer) Nested() []any {
 	all, _ := collection.Lists(a.Value.Bytes).([]any)
 	return all
 }
-
-// Elements returns the answer of a [Client.Command] with its shape. It is for Ringraft's own tools.
-func (a Answer) Elements() collection.Answer {
-	return collection.Answer{Shape: a.shape, Number: a.Number, Found: a.Found, Value: a.Value.Bytes, List: a.List}
-}

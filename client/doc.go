@@ -23,8 +23,6 @@
 //   - Atomic changes: [Client.Update], [Client.Txn].
 //   - Coordination: [Client.WithLock], [Client.Once], [Client.Take], [Client.Watch].
 //
-// Methods marked "For the command line" administer the cluster. Applications do not need them.
-//
 // # Keys
 //
 // The hash of a key chooses one of 4,096 slots. Each slot belongs to a group of replicas. If a
@@ -76,7 +74,7 @@
 // [Config].SessionTTL after its last write.
 //
 // Two kinds of calls have no session, so a lost answer leaves their outcome unknown:
-// changes of the cluster, such as [Client.SetConfig], and deletes in a group that has no
+// changes of the cluster, such as [Client.SetRule], and deletes in a group that has no
 // memory left for a session.
 //
 // An unknown outcome of [Counter.Add] has no ticket, since callers share its writes.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
@@ -346,7 +347,7 @@ func TestABrokenLockIsAnEvent(t *testing.T) {
 	if line := <-broken; !strings.Contains(line, fmt.Sprintf("lock=l token=%d", g.Token)) || len(broken) > 0 {
 		t.Errorf("%d more broken locks after %s", len(broken), line)
 	}
-	events, err := c.History(t.Context(), 0)
+	events, err := direct.Of(c).History(t.Context(), 0)
 	events = slices.DeleteFunc(events, func(e placement.Event) bool { return e.Kind != placement.LockBroken })
 	if want := fmt.Sprintf(`the lock "l" was taken from its holder, token %d`, g.Token); err != nil || len(events) != 1 || events[0].String() != want {
 		t.Errorf("the events are %v, %v; want %s", events, err, want)

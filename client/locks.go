@@ -84,7 +84,7 @@ func (c *Client) busyOne(ctx context.Context, names ...string) error {
 // lockInTurn takes the locks in the order of their slots and names. No name comes twice. It waits for all of them together for the time wait.
 func (c *Client) lockInTurn(ctx context.Context, names []string, wait time.Duration, opts []LockOption) ([]*Lock, error) {
 	order := slices.SortedFunc(slices.Values(names), func(a, b string) int {
-		return cmp.Or(cmp.Compare(c.SlotHash().SlotOf([]byte(a)), c.SlotHash().SlotOf([]byte(b))), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(c.slotHash().SlotOf([]byte(a)), c.slotHash().SlotOf([]byte(b))), cmp.Compare(a, b))
 	})
 	locks, begun := make([]*Lock, len(names)), time.Now()
 	for _, name := range order {
@@ -172,7 +172,7 @@ type NamedHolder struct {
 // Locks ranges over the locks whose names start with prefix, in no particular order. An error is the last element.
 func (c *Client) Locks(ctx context.Context, prefix string) iter.Seq2[NamedHolder, error] {
 	return func(yield func(NamedHolder, error) bool) {
-		for it, err := range c.Named(ctx, op.Scan{Prefix: []byte(prefix), Locks: true}) {
+		for it, err := range c.named(ctx, op.Scan{Prefix: []byte(prefix), Locks: true}) {
 			if !yield(NamedHolder{string(it.Key), Holder{string(it.Value), it.Version, it.Found, duration(it.TTL)}}, err) {
 				return
 			}
@@ -180,9 +180,8 @@ func (c *Client) Locks(ctx context.Context, prefix string) iter.Seq2[NamedHolder
 	}
 }
 
-// Named ranges over the locks, queues or outboxes that a scan of package op finds. An error is the last element. This
-// is for packages that build on the client, such as queue.
-func (c *Client) Named(ctx context.Context, scan op.Scan) iter.Seq2[op.Item, error] {
+// named ranges over the locks, queues or outboxes that a scan finds. An error is the last element.
+func (c *Client) named(ctx context.Context, scan op.Scan) iter.Seq2[op.Item, error] {
 	return func(yield func(op.Item, error) bool) {
 		at, last := op.ScanCursor(0, nil), uint16(op.Slots-1)
 		if !scan.Outboxes { // events are in the slots of their keys, even if the name of the outbox has a {tag}

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
@@ -87,7 +88,7 @@ func TestManyKeysAreSplit(t *testing.T) {
 	t.Parallel()
 	nodes, _ := startLocal(t, server.LocalConfig{Groups: 1})
 	c := connectTo(t, nodes, client.Config{AttemptTimeout: time.Minute}) // a slow machine repeats nothing
-	if err := c.SetConfig(t.Context(), "max-value-bytes", "16MiB"); err != nil {
+	if err := direct.Of(c).SetConfig(t.Context(), "max-value-bytes", "16MiB"); err != nil {
 		t.Fatal(err)
 	}
 	half := make([]byte, op.MaxPayload/2-100)

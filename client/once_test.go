@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
@@ -120,7 +121,7 @@ func TestARepeatKeepsNoLongResultInItsSession(t *testing.T) {
 }
 
 func largestSessionBytes(t *testing.T, c *client.Client) (most int64) {
-	for _, node := range must[[]op.NodeStatus](t)(c.Status(t.Context())) {
+	for _, node := range must[[]op.NodeStatus](t)(direct.Of(c).Status(t.Context())) {
 		for _, replica := range node.Replicas {
 			most = max(most, replica.SessionBytes)
 		}

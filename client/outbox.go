@@ -39,7 +39,7 @@ func (o Outbox) Emit(ctx context.Context, key string, event []byte, opts ...Writ
 	if err != nil {
 		return "", err
 	}
-	return op.EventID(o.client.SlotHash().SlotOf([]byte(key)), uint64(res.Number)), nil
+	return op.EventID(o.client.slotHash().SlotOf([]byte(key)), uint64(res.Number)), nil
 }
 
 // Emits adds an event about the same key to a [Client.Do]: both happen or none.

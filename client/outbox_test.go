@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 )
@@ -148,7 +149,7 @@ func TestOutboxesAreListedOnce(t *testing.T) {
 func TestAFullClusterDropsNoEvent(t *testing.T) {
 	t.Parallel()
 	_, c := startLocal(t, server.LocalConfig{Groups: 1})
-	if err := c.SetConfig(t.Context(), "max-bytes", "1MiB"); err != nil {
+	if err := direct.Of(c).SetConfig(t.Context(), "max-bytes", "1MiB"); err != nil {
 		t.Fatal(err)
 	}
 	emitted := 0

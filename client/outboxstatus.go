@@ -61,7 +61,7 @@ func (o Outbox) Status(ctx context.Context) (s OutboxStatus, err error) {
 func (c *Client) Outboxes(ctx context.Context, prefix string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		seen := map[string]bool{}
-		for it, err := range c.Named(ctx, op.Scan{Prefix: []byte(prefix), Outboxes: true}) {
+		for it, err := range c.named(ctx, op.Scan{Prefix: []byte(prefix), Outboxes: true}) {
 			if name := string(it.Key); !seen[name] || err != nil {
 				if seen[name] = true; !yield(name, err) {
 					return

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
 	"github.com/ringraft/ringraft/server"
@@ -138,7 +139,7 @@ func TestHandledEventsMakeRoom(t *testing.T) {
 	_, c := startLocal(t, server.LocalConfig{Groups: 1})
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	if err := c.SetConfig(ctx, "max-bytes", strconv.Itoa(op.MinMaxBytes)); err != nil {
+	if err := direct.Of(c).SetConfig(ctx, "max-bytes", strconv.Itoa(op.MinMaxBytes)); err != nil {
 		t.Fatal(err)
 	}
 	orders := c.OutboxAt("orders")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
@@ -301,7 +302,7 @@ func TestEndedSessionsLeaveNothingBehind(t *testing.T) {
 	t.Parallel()
 	nodes, c := startLocal(t, server.LocalConfig{Groups: 2})
 	sessions := func() (n int64) {
-		for _, replica := range must[[]op.NodeStatus](t)(c.Status(t.Context()))[0].Replicas {
+		for _, replica := range must[[]op.NodeStatus](t)(direct.Of(c).Status(t.Context()))[0].Replicas {
 			n += replica.Sessions
 		}
 		return n
@@ -403,7 +404,7 @@ func TestChangeOfASettingIsNotRepeated(t *testing.T) {
 		}
 		return nil
 	})
-	if err := c.SetConfig(t.Context(), "max-bytes", "1GiB"); !errors.Is(err, client.ErrUnknownOutcome) || errors.Is(err, client.ErrUnavailable) {
+	if err := direct.Of(c).SetConfig(t.Context(), "max-bytes", "1GiB"); !errors.Is(err, client.ErrUnknownOutcome) || errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("err = %v, want %v alone", err, client.ErrUnknownOutcome)
 	}
 	if n := nodes.Served(op.CodeSetConfig); n != 1 {

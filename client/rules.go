@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/data/rulematch"
@@ -19,9 +20,13 @@ func (c *Client) Rules(ctx context.Context) ([]rule.Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := c.Status(ctx)
+	res, err := c.do(ctx, op.Status{All: true}, Local)
 	if err != nil {
 		return nil, err
+	}
+	var nodes []op.NodeStatus
+	if err := op.DecodeDetail(res.Detail, &nodes); err != nil {
+		return nil, fmt.Errorf("the status of the nodes cannot be read: %w", err)
 	}
 	return op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes), census.Check(m, nodes)
 }

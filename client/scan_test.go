@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
@@ -50,7 +51,7 @@ func TestScanFindsAllKeysWhileLeadersMove(t *testing.T) {
 			c := connectTo(t, nodes, client.Config{})
 			want := fill(t, c, "user/", 500)
 			fill(t, c, "other/", 50)
-			for !sameEverywhere(must[[]op.NodeStatus](t)(c.Status(t.Context()))) { // any replica may answer at level local
+			for !sameEverywhere(must[[]op.NodeStatus](t)(direct.Of(c).Status(t.Context()))) { // any replica may answer at level local
 			}
 			var found []string
 			for e, err := range c.Scan(t.Context(), "user/", client.At(level), client.WithValues()) {
@@ -63,7 +64,7 @@ func TestScanFindsAllKeysWhileLeadersMove(t *testing.T) {
 				found = append(found, e.Key)
 				if len(found) == 100 {
 					for group := range uint64(4) {
-						must[string](t)(c.Transfer(t.Context(), group+1, "n3"))
+						must[string](t)(direct.Of(c).Transfer(t.Context(), group+1, "n3"))
 					}
 					nodes.Stop("n1")
 				}

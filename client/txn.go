@@ -25,33 +25,6 @@ type Txn struct {
 	Else []Op
 }
 
-// TxnOf returns the transaction that o, of package op, stands for. Its ID is not used.
-func TxnOf(o op.Txn) Txn {
-	var t Txn
-	for _, c := range o.Compares {
-		t.If = append(t.If, Compare{cond: c})
-	}
-	t.Then, t.Else = opsOf(o.Then), opsOf(o.Else)
-	return t
-}
-
-func opsOf(ops []op.Op) []Op {
-	var all []Op
-	for _, o := range ops {
-		all = append(all, Op{op: o})
-	}
-	return all
-}
-
-// OpOf returns an operation of package op as a part of a transaction. err is what is wrong with it, or nil. This is for packages that
-// build on the client, such as queue.
-func OpOf(o op.Op, err *op.Error) Op { return Op{op: o, err: err} }
-
-// Ask does an operation of package op. level is that of a read. This is for packages that build on the client, such as queue.
-func (c *Client) Ask(ctx context.Context, o op.Op, level Level) (op.Result, error) {
-	return c.do(ctx, o, level)
-}
-
 // Compare is a condition on one key, for a transaction. Make it with [When].
 type Compare struct {
 	cond op.Compare

@@ -65,7 +65,7 @@ func (o writeOptions) change(key string, value []byte, cond op.Cond) op.Set {
 func (c *Client) UpdateMany(
 	ctx context.Context, keys []string, decide func(old map[string]Value) ([]Pair, error), opts ...WriteOption,
 ) (written []Result, lost int, err error) {
-	if err := oneSlot(c.SlotHash(), keys); err != nil {
+	if err := oneSlot(c.slotHash(), keys); err != nil {
 		return nil, 0, err
 	}
 	get := op.MGet{Keys: bytesOf(keys)}

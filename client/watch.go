@@ -146,7 +146,7 @@ func (c *Client) newWatch(ctx context.Context, key string, opts []WatchOption) (
 	case w.versioned && (w.prefix || w.from != ""):
 		return w, op.Invalid("after", "belongs to the watch of one key, without a cursor")
 	case !w.prefix:
-		w.first = c.SlotHash().SlotOf([]byte(key))
+		w.first = c.slotHash().SlotOf([]byte(key))
 		w.last = w.first
 	default:
 		at, last, _ := c.caller.ScanRange(key, "") // only a cursor can be wrong
@@ -391,7 +391,7 @@ func (w *watch) event(e *op.Event) Event {
 	out := Event{Key: string(e.Key), Why: e.Why.String(), Large: e.Large, watch: w}
 	out.Value = Value{Bytes: e.Value, Version: e.Version}
 	if e.Deadline != 0 {
-		out.Value.TTL = max(time.UnixMilli(e.Deadline).Sub(w.client.Now()).Truncate(time.Millisecond), time.Millisecond)
+		out.Value.TTL = max(time.UnixMilli(e.Deadline).Sub(w.client.caller.Now()).Truncate(time.Millisecond), time.Millisecond)
 	}
 	return out
 }

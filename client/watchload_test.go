@@ -88,7 +88,7 @@ func TestWatchesLeaveANodeToOthers(t *testing.T) {
 				var all sync.WaitGroup
 				for range watches {
 					all.Go(func() {
-						for _, err := range Within(cluster, new(caller.Seen), nil).Watch(ctx, "", WatchPrefix()) {
+						for _, err := range (internals{}).Within(cluster, new(caller.Seen), nil).Watch(ctx, "", WatchPrefix()) {
 							if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 								t.Error(err)
 							}

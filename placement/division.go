@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/data/recency"
+	"github.com/ringraft/ringraft/internal/data/rulematch"
 )
 
 // This file plans how the parts of a split group divide its memory and its quotas, see shares.go. Each part gets what it holds, and some
@@ -245,7 +246,7 @@ func (d *divider) memoryClaims() (all claims) {
 func (d *divider) quotaClaims() map[string]claims {
 	all := map[string]claims{}
 	for _, r := range d.cluster.Rules {
-		if !r.DividesQuota() {
+		if !rulematch.DividesQuota(r) {
 			continue
 		}
 		for _, group := range d.groups {

@@ -52,7 +52,7 @@ func (m Map) WithRule(r rule.Rule) (Map, error) {
 		return m, refuse("rule", "the quota of %s is above the cluster's memory, %s", FormatSize(r.MaxBytes), FormatSize(m.Capacity()>>20<<20))
 	}
 	rules := m.WithoutRule(r.Prefix).Rules
-	i, _ := slices.BinarySearchFunc(rules, r.Prefix, rule.ComparePrefix)
+	i, _ := slices.BinarySearchFunc(rules, r.Prefix, rulematch.ComparePrefix)
 	next := m.withRules(slices.Insert(slices.Clone(rules), i, r))
 	if err := next.checkRules(); err != nil {
 		return m, err
@@ -76,7 +76,7 @@ func (m Map) withRules(rules []rule.Rule) Map {
 
 // Rule returns the rule with exactly this prefix.
 func (m Map) Rule(prefix string) (rule.Rule, bool) {
-	if i, found := slices.BinarySearchFunc(m.Rules, prefix, rule.ComparePrefix); found {
+	if i, found := slices.BinarySearchFunc(m.Rules, prefix, rulematch.ComparePrefix); found {
 		return m.Rules[i], true
 	}
 	return rule.Rule{}, false

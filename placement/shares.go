@@ -7,8 +7,8 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/op/compat"
-	"github.com/ringraft/ringraft/rule"
 )
 
 // A group's share is its part of the cluster's memory, or of a quota. At first it is in proportion to the group's slots. But data is not:
@@ -76,7 +76,7 @@ func (m Map) WithDivision(d Division) Map {
 
 // SharesRoom reports whether the map has split groups, whose shares a [Division] may change.
 func (m Map) SharesRoom() bool {
-	return compat.At(m.FeatureLevel).Routine && m.Divided != 0 && (m.sized() || slices.ContainsFunc(m.Rules, rule.Rule.DividesQuota))
+	return compat.At(m.FeatureLevel).Routine && m.Divided != 0 && (m.sized() || slices.ContainsFunc(m.Rules, rulematch.DividesQuota))
 }
 
 // shares returns a copy of the group's stored shares.
@@ -171,7 +171,7 @@ func (m Map) QuotasOf(group uint64) (quotas []int64) {
 	even := m.evenShares()
 	for _, r := range m.Rules {
 		quota := r.MaxBytes
-		if r.DividesQuota() {
+		if rulematch.DividesQuota(r) {
 			share := m.quotaShare(group, r.Prefix, even) + m.quotaShare(other, r.Prefix, even)
 			share = max(share, even[group]/leastQuotaPart) + loans[r.Prefix] + m.loansOf(other).Quotas[r.Prefix]
 			quota = scaleUp(r.MaxBytes, max(share, 1), wholeShare)

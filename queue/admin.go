@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
 )
@@ -44,7 +45,7 @@ func (q Queue) Status(ctx context.Context) (Status, error) {
 // All ranges over the queues whose names start with prefix, in no particular order. An error is the last element.
 func All(ctx context.Context, c *client.Client, prefix string) iter.Seq2[Status, error] {
 	return func(yield func(Status, error) bool) {
-		for it, err := range c.Named(ctx, op.Scan{Prefix: []byte(prefix), Queues: true}) {
+		for it, err := range direct.Of(c).Named(ctx, op.Scan{Prefix: []byte(prefix), Queues: true}) {
 			if !yield(statusOf(string(it.Key), it.Value), err) {
 				return
 			}
@@ -185,7 +186,7 @@ func (q Queue) Drop(ctx context.Context) (existed bool, err error) {
 	if invalid := q.check(); invalid != nil {
 		return false, invalid
 	}
-	res, err := q.client.Ask(ctx, op.Delete{Key: q.client.SlotHash().QueueKey([]byte(q.name))}, client.Local)
+	res, err := direct.Of(q.client).Ask(ctx, op.Delete{Key: direct.Of(q.client).SlotHash().QueueKey([]byte(q.name))}, client.Local)
 	return res.Found, err
 }
 

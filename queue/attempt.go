@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
 )
@@ -115,7 +116,7 @@ func (q Queue) settleAll(ctx context.Context, outcomes []collection.Outcome) ([]
 func (a *Attempt) SettleOp(o Outcome) client.Op {
 	out, err := a.outcome(o)
 	if err != nil {
-		return client.OpOf(nil, err)
+		return direct.Op(nil, err)
 	}
 	return a.queue.settle(true, out)
 }
@@ -236,7 +237,7 @@ func (q Queue) attempt(j collection.Job) *Attempt {
 // await waits until a job can be claimed, and reports whether one can be.
 func (q Queue) await(ctx context.Context, most time.Duration) (found bool, err error) {
 	ask := op.AwaitJob{Name: []byte(q.name), Wait: min(most.Milliseconds(), op.MaxWait)}
-	res, err := q.client.Ask(ctx, ask, client.Session)
+	res, err := direct.Of(q.client).Ask(ctx, ask, client.Session)
 	return res.Found, err
 }
 

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
 )
@@ -109,17 +110,17 @@ func (q Queue) PushAll(ctx context.Context, jobs []Job) ([]Pushed, error) {
 // PushOp is [Queue.PushAll] as a part of a transaction.
 func (q Queue) PushOp(jobs ...Job) client.Op {
 	if len(jobs) == 0 || len(jobs) > MaxJobs {
-		return client.OpOf(nil, op.Invalid("jobs", "there are %d; one call takes 1 to %d", len(jobs), MaxJobs))
+		return direct.Op(nil, op.Invalid("jobs", "there are %d; one call takes 1 to %d", len(jobs), MaxJobs))
 	}
 	if q.most < 0 {
-		return client.OpOf(nil, op.Invalid("limit", "is %d jobs; it must be at least 1, or 0 for none", q.most))
+		return direct.Op(nil, op.Invalid("limit", "is %d jobs; it must be at least 1, or 0 for none", q.most))
 	}
 	args := make([][]byte, 1, 1+len(jobs))
 	args[0] = collection.PushArgs(uint64(q.most))
 	for i := range jobs {
 		job, err := jobs[i].stored()
 		if err != nil {
-			return client.OpOf(nil, err)
+			return direct.Op(nil, err)
 		}
 		args = append(args, job.Append(nil))
 	}
@@ -143,9 +144,9 @@ func (q Queue) do(ctx context.Context, name string, args ...[]byte) (client.Answ
 
 func (q Queue) command(name string, args [][]byte) client.Op {
 	if err := q.check(); err != nil {
-		return client.OpOf(nil, err)
+		return direct.Op(nil, err)
 	}
-	return client.OpOf(op.OnElements(q.client.SlotHash().QueueKey([]byte(q.name)), name, args, rand.Uint64()))
+	return direct.Op(op.OnElements(direct.Of(q.client).SlotHash().QueueKey([]byte(q.name)), name, args, rand.Uint64()))
 }
 
 func (q Queue) check() *op.Error {

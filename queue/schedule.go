@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
 )
@@ -21,7 +22,7 @@ import (
 //
 // The schedule goes on as long as somebody works on the queue. If nobody does for a while, one job makes up for all that were due.
 func (q Queue) Schedule(ctx context.Context, name, expression string, job Job) error {
-	next, err := after(expression, q.client.Now())
+	next, err := after(expression, direct.Of(q.client).Now())
 	switch {
 	case err != nil:
 		return err
@@ -51,7 +52,7 @@ func (a *Attempt) next(ctx context.Context) error {
 	if a.cron == "" {
 		return nil
 	}
-	now := a.queue.client.Now()
+	now := direct.Of(a.queue.client).Now()
 	if a.fires.After(now) {
 		now = a.fires
 	}

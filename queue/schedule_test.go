@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
@@ -23,7 +24,7 @@ func TestABadScheduleBlocksNoOtherJob(t *testing.T) {
 	}{{"alone", "", 1, queue.StateDelayed}, {"together", "", 10, queue.StateDelayed}, {"ordered", "user 7", 1, queue.StateDead}} {
 		job := collection.Job{Due: 1, Priority: 1, Order: []byte(test.order)}
 		args := [][]byte{[]byte("bad"), []byte("CRON_TZ=Mars/Olympus 0 3 * * *"), job.Append(nil)}
-		must[client.Answer](t)(c.Do(t.Context(), client.OpOf(op.OnElements(testhash.Hash().QueueKey([]byte(test.queue)), "queue|schedule", args, 1))))
+		must[client.Answer](t)(c.Do(t.Context(), direct.Op(op.OnElements(testhash.Hash().QueueKey([]byte(test.queue)), "queue|schedule", args, 1))))
 		q := queue.New(c, test.queue)
 		must[queue.Pushed](t)(q.Push(t.Context(), queue.Job{Body: []byte("good"), Order: test.order}))
 		all, err := q.ClaimWithin(t.Context(), test.claims, time.Minute, "w", 0)

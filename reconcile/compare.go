@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -80,7 +81,7 @@ var errStopped = errors.New("stopped")
 
 func (c *Comparison) compare(ctx context.Context, m matcher, list iter.Seq2[Record, error], yield func(Difference, error) bool) error {
 	memory := cmp.Or(c.Memory, defaultMemory) / 2 // each for the list and for the records of a slot
-	there := newSorter(c.Client.SlotHash(), memory, c.Dir)
+	there := newSorter(direct.Of(c.Client).SlotHash(), memory, c.Dir)
 	defer there.close()
 	for r, err := range list {
 		if err == nil {
@@ -94,7 +95,7 @@ func (c *Comparison) compare(ctx context.Context, m matcher, list iter.Seq2[Reco
 		}
 		c.There++
 	}
-	here := newSorter(c.Client.SlotHash(), memory, c.Dir)
+	here := newSorter(direct.Of(c.Client).SlotHash(), memory, c.Dir)
 	defer here.close()
 	doubts := doubts{Comparison: c, matcher: m, yield: yield}
 	if err := merge(ctx, c.records(ctx, m, here), there.sorted(), &doubts); err != nil {
@@ -180,7 +181,7 @@ func merge(ctx context.Context, here, there iter.Seq2[Record, error], doubts *do
 		switch {
 		case listed && theirs.Key == last:
 			order, err = 1, doubts.add(ctx, doubt{key: last, value: theirs.Value, listed: true, repeated: true})
-		case !listed || more && compareKeys(doubts.Client.SlotHash(), ours.Key, theirs.Key) < 0:
+		case !listed || more && compareKeys(direct.Of(doubts.Client).SlotHash(), ours.Key, theirs.Key) < 0:
 			order, err = -1, doubts.add(ctx, doubt{key: ours.Key})
 		case !more || ours.Key != theirs.Key:
 			order, err = 1, doubts.add(ctx, doubt{key: theirs.Key, value: theirs.Value, listed: true})

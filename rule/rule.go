@@ -7,7 +7,6 @@ package rule
 import (
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // The limits of rules.
@@ -64,9 +63,6 @@ func (r Rule) Check() error {
 	return err
 }
 
-// ComparePrefix orders rules by their prefixes, for a binary search.
-func ComparePrefix(r Rule, prefix string) int { return strings.Compare(r.Prefix, prefix) }
-
 // Usage counts the keys of one rule.
 type Usage struct {
 	Keys  int64 `codec:"keys,omitempty" json:"keys"`
@@ -93,11 +89,4 @@ type Status struct {
 	Usage
 	// Default marks the keys without a rule.
 	Default bool `codec:"default,omitempty"`
-}
-
-// DividesQuota reports whether the rule has a quota that groups divide among them. A prefix with a hash tag has all its keys in one group.
-func (r Rule) DividesQuota() bool {
-	_, rest, _ := strings.Cut(r.Prefix, "{")
-	tagged := strings.IndexByte(rest, '}') > 0
-	return r.MaxBytes != 0 && !tagged
 }

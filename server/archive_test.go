@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -91,7 +92,7 @@ func TestTheFlagOfTheLocationBecomesASetting(t *testing.T) {
 		})
 	}
 
-	if err := connectTo(t, c).SetConfig(t.Context(), placement.ArchiveSetting, first); err != nil {
+	if err := direct.Of(connectTo(t, c)).SetConfig(t.Context(), placement.ArchiveSetting, first); err != nil {
 		t.Fatal(err)
 	}
 	awaitLocation(first)
@@ -114,7 +115,7 @@ func TestALocationWithASecretIsRefusedAndNeverRepeated(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, log := newLoggedCluster(t, 1)
-			err := connectTo(t, c).SetConfig(t.Context(), placement.ArchiveSetting, location)
+			err := direct.Of(connectTo(t, c)).SetConfig(t.Context(), placement.ArchiveSetting, location)
 			if !errors.Is(err, op.ErrRefused) || strings.Contains(err.Error(), "hunter2") {
 				t.Errorf("got %v, want a refusal without the secret", err)
 			}

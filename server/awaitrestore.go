@@ -71,12 +71,12 @@ func (n restoringNode) Starting() error {
 	return err
 }
 
-// Dialer is the field Dial of a client's configuration.
-type Dialer = func(ctx context.Context, network, address string) (net.Conn, error)
+// dialFunc is the field Dial of a client's configuration.
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
 // OpenPrivateFronts lets a client in this process reach the present nodes at their native addresses, without TLS and without a login.
-// It is for the flag --archive-restore. Other programs have no use for it.
-func (n *Node) OpenPrivateFronts(ctx context.Context) (Dialer, io.Closer, error) {
+// It is for the flag --archive-restore.
+func (internals) OpenPrivateFronts(ctx context.Context, n *Node) (dialFunc, io.Closer, error) {
 	if err := n.await(ctx, n.shard.Starting); err != nil {
 		return nil, nil, err
 	}

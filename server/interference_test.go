@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
@@ -36,7 +37,7 @@ func TestNoChangeOfAUserUndoesAnother(t *testing.T) {
 		allHaveRead := sync.OnceFunc(func() { read.Done(); read.Wait() })
 		changing.Go(func() {
 			defer allHaveRead()
-			if err := cl.ChangeUser(t.Context(), "shop", func(a access.Account) (op.SetUser, error) {
+			if err := direct.Of(cl).ChangeUser(t.Context(), "shop", func(a access.Account) (op.SetUser, error) {
 				allHaveRead()
 				a.Grants = append(a.Grants, access.Grant{Prefix: fmt.Sprint(i), Read: true})
 				return op.SetUser{Account: a}, nil
@@ -46,7 +47,7 @@ func TestNoChangeOfAUserUndoesAnother(t *testing.T) {
 		})
 	}
 	changing.Wait()
-	all, err := loggedIn(t, cluster.Endpoints(), "ops", secrets["ops"]).Users(t.Context())
+	all, err := direct.Of(loggedIn(t, cluster.Endpoints(), "ops", secrets["ops"])).Users(t.Context())
 	if got := access.Find(all, "shop").Grants; err != nil || len(got) != 1+admins {
 		t.Errorf("the prefixes are %v, %v; want %d", got, err, 1+admins)
 	}

@@ -1,7 +1,7 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/server/internal/backlog"
 	"github.com/ringraft/ringraft/server/internal/retention"
@@ -14,7 +14,7 @@ func (n *Node) backlogConfig() backlog.Config {
 
 func (n *Node) trimOutboxes() {
 	retention.Trimmer{
-		Node: n.backlogConfig(), Client: client.Within(n.caller, new(caller.Seen), access.System), Use: n.shard.RecordUse, Log: n.log,
+		Node: n.backlogConfig(), Client: direct.Within(n.caller, new(caller.Seen), access.System), Use: n.shard.RecordUse, Log: n.log,
 		Led: func() []uint64 { return ledGroups(n.shard.Status()) },
 	}.Run(n.ctx)
 }

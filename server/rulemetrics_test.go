@@ -10,6 +10,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
@@ -82,7 +83,7 @@ func TestEveryNodeShowsAHighDatabase(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	err = errors.Join(c.SetConfig(t.Context(), "databases", "300"), c.SetRule(t.Context(), rule.Rule{Prefix: string(database.Prefix(200))}, false))
+	err = errors.Join(direct.Of(c).SetConfig(t.Context(), "databases", "300"), c.SetRule(t.Context(), rule.Rule{Prefix: string(database.Prefix(200))}, false))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +101,7 @@ func TestEveryNodeShowsAHighDatabase(t *testing.T) {
 		}
 	}
 	awaitSums(t, cluster.runningLocked(), map[string]float64{`rule_keys{rule="(database 200)"}`: 4})
-	nodes, err := c.Status(t.Context())
+	nodes, err := direct.Of(c).Status(t.Context())
 	if got := newDashboardMemory(cluster.runningLocked()[0].Map(), nodes).Databases; len(got) != 300 || got[200] != 4 {
 		t.Errorf("the dashboard has %v, %v; want 4 keys in database 200 of 300", got, err)
 	}

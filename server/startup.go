@@ -5,8 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/sys/hidden"
 	"github.com/ringraft/ringraft/server/redisconf"
 	"github.com/ringraft/ringraft/server/resp"
 	"github.com/ringraft/ringraft/server/startup"
@@ -18,8 +19,13 @@ import (
 // This file runs the steps of a startup.Plan. They use two private fronts, while a gate holds back the clients.
 // See docs/decisions/0105-redis-server.md.
 
-// NewWithPlan is [New] for the command redis-server. Other programs have no use for it.
-func NewWithPlan(cfg Config, plan startup.Plan) (*Node, error) {
+// internals has the calls that only the command line needs.
+type internals struct{}
+
+type door = hidden.Door[internals]
+
+// NewWithPlan is [New] for the command redis-server.
+func (internals) NewWithPlan(cfg Config, plan startup.Plan) (*Node, error) {
 	cfg.plan = &plan
 	n, err := open(cfg, parts{})
 	if err != nil {
@@ -89,7 +95,7 @@ func (n *Node) saveAtStop() error {
 	if dump == nil || failed || !n.gate.isOpen.Load() || !dump.AtStop(len(n.shard.Map().Nodes)) {
 		return nil
 	}
-	return dump.Write(context.Background(), client.Within(n.caller, new(caller.Seen), access.System)) // it ends if the copy makes no progress
+	return dump.Write(context.Background(), direct.Within(n.caller, new(caller.Seen), access.System)) // it ends if the copy makes no progress
 }
 
 // isolatedNode keeps the private Redis front away from other nodes. Their messages belong to the public one.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/issuer"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
@@ -156,7 +157,7 @@ func TestNobodyDoesWhatTheThreatModelForbids(t *testing.T) {
 		{Name: "ops", Rights: access.Rights{May: access.Admin}},
 		{Name: "shop", Rights: access.Rights{May: access.Scan | access.Script | access.Protect, Grants: []access.Grant{{Prefix: "shop:", Read: true, Write: true}}}},
 	} {
-		if err := admin.SetUser(t.Context(), op.SetUser{Account: a}); err != nil {
+		if err := direct.Of(admin).Change(t.Context(), op.SetUser{Account: a}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -164,7 +165,7 @@ func TestNobodyDoesWhatTheThreatModelForbids(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := admin.Revoke(t.Context(), op.Revoke{Serial: certs.SerialOf(cert), Ends: cert.NotAfter.UnixMilli()}); err != nil {
+	if err := direct.Of(admin).Change(t.Context(), op.Revoke{Serial: certs.SerialOf(cert), Ends: cert.NotAfter.UnixMilli()}); err != nil {
 		t.Fatal(err)
 	}
 	nobody := with(ops)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/issuer"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
@@ -46,7 +47,7 @@ func addUsers(t *testing.T, endpoint string, accounts ...access.Account) (secret
 	for _, a := range append([]access.Account{{Name: "ops", Rights: access.Rights{May: access.Admin}}}, accounts...) {
 		text, kept := access.NewSecret()
 		secrets[a.Name], a.Secrets = text, []access.Secret{kept}
-		if err := admin.SetUser(t.Context(), op.SetUser{Account: a}); err != nil {
+		if err := direct.Of(admin).Change(t.Context(), op.SetUser{Account: a}); err != nil {
 			t.Fatal(err)
 		}
 		if a.Name == "ops" {
@@ -237,7 +238,7 @@ func TestACertificateIsALogin(t *testing.T) {
 		{Name: "ops", Rights: access.Rights{May: access.Admin}},
 		{Name: "shop", Rights: access.Rights{Grants: []access.Grant{{Prefix: "shop:", Read: true}}}},
 	} {
-		if err := ops.SetUser(t.Context(), op.SetUser{Account: a}); err != nil {
+		if err := direct.Of(ops).Change(t.Context(), op.SetUser{Account: a}); err != nil {
 			t.Fatal(err)
 		}
 	}

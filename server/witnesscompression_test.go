@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
@@ -29,7 +30,7 @@ func TestAWitnessPassesCompressedValuesOn(t *testing.T) {
 		all.Pairs = append(all.Pairs, op.Pair{Key: fmt.Append(nil, i), Value: value})
 	}
 	write := func() {
-		if _, err := c.Ask(ctx, all, client.Local); err != nil {
+		if _, err := direct.Of(c).Ask(ctx, all, client.Local); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -43,7 +44,7 @@ func TestAWitnessPassesCompressedValuesOn(t *testing.T) {
 	local.Stop("n1")
 	local.Start("n2")
 	for _, pair := range all.Pairs[:20] {
-		got, err := c.Ask(ctx, op.Get{Key: pair.Key}, client.Linearizable)
+		got, err := direct.Of(c).Ask(ctx, op.Get{Key: pair.Key}, client.Linearizable)
 		if err != nil || !bytes.Equal(got.Value, pair.Value) {
 			t.Fatalf("key %s has %.40q, %v; want %.40q", pair.Key, got.Value, err, pair.Value)
 		}
@@ -55,7 +56,7 @@ func TestAWitnessPassesCompressedValuesOn(t *testing.T) {
 }
 
 func usesDictionary(ctx context.Context, c *client.Client) bool {
-	nodes, _ := c.Status(ctx) // the caller tries again
+	nodes, _ := direct.Of(c).Status(ctx) // the caller tries again
 	uses := func(r op.ReplicaStatus) bool { return r.Rules != nil && len(r.Rules.Dictionaries) > 0 }
 	return slices.ContainsFunc(nodes, func(n op.NodeStatus) bool { return slices.ContainsFunc(n.Replicas, uses) })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
@@ -135,7 +136,7 @@ func TestARestoreTakesLongRecords(t *testing.T) {
 	skipLong(t)
 	nodes := startCluster(t, 1)
 	value := randomBytes(op.MaxValueLimit + 3*mib)
-	id, err := nodes.native.BeginRestore(t.Context())
+	id, err := direct.Of(nodes.native).BeginRestore(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,8 +145,8 @@ func TestARestoreTakesLongRecords(t *testing.T) {
 		{Key: []byte(key), Record: op.Record{Value: value, Version: 2}},
 		{Key: []byte(key + text(op.MaxLongKey-len(key))), Record: op.Record{Value: []byte("after"), Version: 3}},
 	}
-	refill := op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: nodes.native.SlotHash().SlotOf([]byte(key)), Records: records}}
-	if err := cmp.Or(nodes.native.Refill(t.Context(), refill), nodes.native.EndRestore(t.Context(), op.Restore{ID: id, Done: true})); err != nil {
+	refill := op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: direct.Of(nodes.native).SlotHash().SlotOf([]byte(key)), Records: records}}
+	if err := cmp.Or(direct.Of(nodes.native).Refill(t.Context(), refill), direct.Of(nodes.native).EndRestore(t.Context(), op.Restore{ID: id, Done: true})); err != nil {
 		t.Fatal(err)
 	}
 	c := &session{T: t, cluster: nodes, role: leader}

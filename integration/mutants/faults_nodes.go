@@ -246,7 +246,7 @@ var nodeFaults = []fault{
 	// The dashboard.
 	{
 		name: "otherpeoplesrights", what: "Whoever sees the dashboard may pause queues, and remove jobs.",
-		edits: []edit{{`client.Within(d.cfg.Cluster, new(caller.Seen), access.In(ctx))`, `client.Within(d.cfg.Cluster, new(caller.Seen), access.System)`}},
+		edits: []edit{{`direct.Within(d.cfg.Cluster, new(caller.Seen), access.In(ctx))`, `direct.Within(d.cfg.Cluster, new(caller.Seen), access.System)`}},
 		nets:  []net{{"TestPeopleActWithTheirOwnRights"}},
 	},
 	{

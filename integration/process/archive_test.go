@@ -15,6 +15,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/fakes3"
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/short"
@@ -46,7 +47,7 @@ func TestArchiveInS3SurvivesKillsASplitAndOutages(t *testing.T) {
 	}
 	awaitPoint := func() {
 		suite.Eventually(t, "a restore point", func() error {
-			_, stored, err := c.Client.RestorePoint(t.Context(), op.RestorePoint{Reason: op.PointRequested})
+			_, stored, err := direct.Of(c.Client).RestorePoint(t.Context(), op.RestorePoint{Reason: op.PointRequested})
 			if !stored {
 				return errors.Join(err, errors.New("it is not stored"))
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
@@ -29,7 +30,7 @@ func wantOutput(c *livecluster.Cluster, text string, args ...string) {
 
 func awaitRestorePoint(c *livecluster.Cluster) {
 	suite.Eventually(c.T, "a restore point", func() error {
-		_, stored, err := c.Client.RestorePoint(c.T.Context(), op.RestorePoint{Reason: op.PointRequested})
+		_, stored, err := direct.Of(c.Client).RestorePoint(c.T.Context(), op.RestorePoint{Reason: op.PointRequested})
 		if !stored {
 			return errors.Join(err, errors.New("it is not stored"))
 		}

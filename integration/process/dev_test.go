@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/cluster"
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/redisconn"
@@ -67,7 +68,7 @@ func TestDevClusterSurvivesAKill(t *testing.T) {
 		t.Errorf("processes %v, then %v; want another one for n1 alone", first, second)
 	}
 	suite.Eventually(t, "n1 is up", func() error {
-		nodes, err := cl.Status(ctx)
+		nodes, err := direct.Of(cl).Status(ctx)
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
@@ -147,7 +148,7 @@ func (n *liveNemesis) storm() {
 			for ctx.Err() == nil {
 				to := n.cluster.Nodes[random.IntN(len(n.cluster.Nodes))].ID
 				try, cancel := context.WithTimeout(ctx, time.Second)
-				_, _ = n.cluster.Client.Transfer(try, g.ID, to) // some cannot be
+				_, _ = direct.Of(n.cluster.Client).Transfer(try, g.ID, to) // some cannot be
 				cancel()
 			}
 		})

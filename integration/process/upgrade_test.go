@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/cluster"
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/redisconn"
@@ -107,11 +108,11 @@ type fullCache struct {
 }
 
 func fillCache(c *livecluster.Cluster) *fullCache {
-	if err := c.Client.SetConfig(c.T.Context(), "max-bytes", "4MiB"); err != nil {
+	if err := direct.Of(c.Client).SetConfig(c.T.Context(), "max-bytes", "4MiB"); err != nil {
 		c.T.Fatal(err)
 	}
 	if c.ClusterMap().Settings.Policy() == rule.NoEviction {
-		if err := c.Client.SetConfig(c.T.Context(), "maxmemory-policy", "volatile-allstrings-lru"); err != nil {
+		if err := direct.Of(c.Client).SetConfig(c.T.Context(), "maxmemory-policy", "volatile-allstrings-lru"); err != nil {
 			c.T.Fatal(err)
 		}
 	}
@@ -202,7 +203,7 @@ func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 	}
 	c.WaitReady()
 	suite.Eventually(t, "the cluster reaches the newest level", func() error {
-		if _, err := c.Client.Upgrade(t.Context()); c.ClusterMap().FeatureLevel != op.NewestFeatures {
+		if _, err := direct.Of(c.Client).Upgrade(t.Context()); c.ClusterMap().FeatureLevel != op.NewestFeatures {
 			return fmt.Errorf("upgrade: %v", err)
 		}
 		return nil

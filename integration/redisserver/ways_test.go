@@ -14,6 +14,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/cluster"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server/transfer"
@@ -236,7 +237,7 @@ func (n *instance) storeTrialKey(key string) {
 	c, err := client.New(n.Context(), client.Config{Endpoints: []string{n.endpoint}, RequestTimeout: patience})
 	n.check(err)
 	defer c.Close()
-	_, err = c.Ask(n.Context(), op.Replace{Key: []byte(key), Image: op.ImageOf(slot, []byte(key), root)}, client.Local)
+	_, err = direct.Of(c).Ask(n.Context(), op.Replace{Key: []byte(key), Image: op.ImageOf(slot, []byte(key), root)}, client.Local)
 	n.check(err)
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/saga"
@@ -63,7 +64,7 @@ func ClusterView(ctx context.Context, c *client.Client) ([]string, error) {
 		v.say("cluster witness %s, cold %v, hash %s", Witness, m.Groups[0].Cold, m.Limits().Hash)
 	}
 	v.say("cluster readers %v", m.Readers)
-	users, usersErr := c.Users(ctx)
+	users, usersErr := direct.Of(c).Users(ctx)
 	for _, u := range users {
 		v.say("cluster user %s: grants %v, may %v", u.Name, u.Grants, u.May.Names())
 		if u.HasRules() {
@@ -82,7 +83,7 @@ func ClusterView(ctx context.Context, c *client.Client) ([]string, error) {
 			v.say("cluster rule %s: no-redelivery", r.Prefix)
 		}
 	}
-	events, err := c.History(ctx, 0)
+	events, err := direct.Of(c).History(ctx, 0)
 	for _, e := range events {
 		v.say("cluster event %d at %d: %s %q", e.Number, e.Time, e.Kind, []string{e.Node, e.Setting, e.Value, e.Lock})
 	}

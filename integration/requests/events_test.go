@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -223,7 +224,7 @@ func goLoad(b *batch, i int) error {
 
 // goAwaitLoad sends the operation by itself, since a client sends it only while another one loads.
 func goAwaitLoad(b *batch, i int) error {
-	res, err := b.client.Ask(b.ctx, op.AwaitLoads{Loads: []op.Load{{Key: []byte(b.name(i))}}, Wait: op.MaxWait}, client.Session)
+	res, err := direct.Of(b.client).Ask(b.ctx, op.AwaitLoads{Loads: []op.Load{{Key: []byte(b.name(i))}}, Wait: op.MaxWait}, client.Session)
 	if err := want(len(res.Items), 1, err); err != nil {
 		return err
 	}

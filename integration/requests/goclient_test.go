@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/redis"
 	"github.com/ringraft/ringraft/internal/text/document"
 )
@@ -40,7 +41,7 @@ func (o operation) goOp() client.Op {
 func (o operation) goReply(a client.Answer) redis.Reply {
 	switch o.verb {
 	case commandVerb:
-		return o.reply(document.NewAnswer(a.Elements(), 0))
+		return o.reply(document.NewAnswer(direct.Elements(a), 0))
 	case addVerb:
 		return flatList(a.Number)
 	}

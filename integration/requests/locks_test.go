@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -134,7 +135,7 @@ func goShowLock(b *batch) error {
 	for _, h := range holders {
 		owners[h.Token] = h.Owner
 	}
-	place, asked := b.client.Ask(b.ctx, op.Place{Name: []byte(b.prefix), Token: b.tokens[0]}, client.Fresh)
+	place, asked := direct.Of(b.client).Ask(b.ctx, op.Place{Name: []byte(b.prefix), Token: b.tokens[0]}, client.Fresh)
 	return errors.Join(b.checkOwners(owners, err), want(place.Found, true, asked))
 }
 

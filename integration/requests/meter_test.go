@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/internal/op"
 )
@@ -46,7 +47,7 @@ func (r *rig) settle() (c census, err error) {
 // takeCensus fails while a replica is behind, or has work left.
 func (r *rig) takeCensus() (c census, err error) {
 	c = census{leaders: map[uint64]op.ReplicaStatus{}, evicted: map[replicaID]uint64{}}
-	c.nodes, err = r.client.Status(context.Background())
+	c.nodes, err = direct.Of(r.client).Status(context.Background())
 	if err != nil {
 		return c, err
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/saga"
@@ -71,7 +72,7 @@ func httpPause(b *batch) error {
 
 // goAwaitJob sends the operation by itself, since a claim sends it only if there is no job.
 func goAwaitJob(b *batch) error {
-	res, err := b.client.Ask(b.ctx, op.AwaitJob{Name: []byte(b.prefix), Wait: op.MaxWait}, client.Session)
+	res, err := direct.Of(b.client).Ask(b.ctx, op.AwaitJob{Name: []byte(b.prefix), Wait: op.MaxWait}, client.Session)
 	return want(res.Found, true, err)
 }
 

@@ -3,6 +3,7 @@ package op
 import (
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -20,7 +21,7 @@ func RuleStatuses(rules []rule.Rule, cluster rule.Policy, nodes []NodeStatus) []
 		evicted := make([]uint64, len(all)) // all replicas evict the same keys, but some started later
 		for n, replica := range replicas {
 			for _, s := range replica.Rules.All() {
-				i, known := slices.BinarySearchFunc(rules, s.Prefix, rule.ComparePrefix)
+				i, known := slices.BinarySearchFunc(rules, s.Prefix, rulematch.ComparePrefix)
 				if s.Default || !known {
 					i = len(rules)
 				}

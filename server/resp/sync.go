@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
@@ -54,9 +54,9 @@ func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
 	if !c.session.WantsDump && !isClusterBackup {
 		return errNoReplicas
 	}
-	cluster := client.Within(c.server.cfg.Cluster, new(caller.Seen), c.session.User())
+	cluster := direct.Within(c.server.cfg.Cluster, new(caller.Seen), c.session.User())
 	ctx, cancel := c.session.Time.For(true)
-	saved, err := cluster.Save(ctx)
+	saved, err := direct.Of(cluster).Save(ctx)
 	if cancel(); err != nil {
 		return wire.Error("ERR the dump did not begin: " + err.Error())
 	}

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/lru"
@@ -54,7 +55,7 @@ func (inv *Inventory) cost(k Key) int64 {
 // CheckMerge returns a shortage if the counted keys do not fit beside those of the cluster. source has the keys that the load
 // overwrites or deletes. It is read only if the counted keys need their room.
 func (inv *Inventory) CheckMerge(ctx context.Context, c *client.Client, source Source) error {
-	nodes, err := c.Status(ctx)
+	nodes, err := direct.Of(c).Status(ctx)
 	if err != nil {
 		return err
 	}
@@ -139,7 +140,7 @@ func storedSizes(ctx context.Context, c *client.Client, keys [][]byte) ([]int64,
 	for _, key := range keys {
 		stats = append(stats, op.Stat{Key: key})
 	}
-	res, err := c.Ask(ctx, op.Txn{Then: stats}, client.Fresh)
+	res, err := direct.Of(c).Ask(ctx, op.Txn{Then: stats}, client.Fresh)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/redisconn"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
@@ -19,10 +20,10 @@ func TestFrontsUnderMemoryPressure(t *testing.T) {
 	c.Nodes[0].Args = append(c.Nodes[0].Args, "--http", web)
 	c.Nodes[0].Start()
 	c.Connect()
-	if err := c.Client.SetConfig(t.Context(), "maxmemory-policy", "volatile-allstrings-lru"); err != nil {
+	if err := direct.Of(c.Client).SetConfig(t.Context(), "maxmemory-policy", "volatile-allstrings-lru"); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Client.SetConfig(t.Context(), "max-bytes", "1MiB"); err != nil {
+	if err := direct.Of(c.Client).SetConfig(t.Context(), "max-bytes", "1MiB"); err != nil {
 		t.Fatal(err)
 	}
 	redis := redisconn.Dial(t, c.Nodes[0].RESP)

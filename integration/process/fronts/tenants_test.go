@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/oracle"
 	"github.com/ringraft/ringraft/integration/testkit/redisconn"
@@ -95,7 +96,7 @@ func startHoster(t *testing.T) *hoster {
 	}
 	h.Connect()
 	h.clients = newTenantClients(t)
-	suite.Eventually(t, "the databases", func() error { return h.Client.SetConfig(t.Context(), "databases", "1024") })
+	suite.Eventually(t, "the databases", func() error { return direct.Of(h.Client).SetConfig(t.Context(), "databases", "1024") })
 	var rules errgroup.Group
 	rules.SetLimit(10) // each waits until the group has it
 	for tenant := range tenantCount {

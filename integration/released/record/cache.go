@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -49,5 +50,5 @@ func (c *cluster) overfill(ctx context.Context, conn redisConn) {
 
 // claimLoad leaves a load lease, which lasts for a minute.
 func (c *cluster) claimLoad(ctx context.Context, key string) {
-	must(c.client.Ask(ctx, op.ClaimLoads{Loads: []op.Load{{Key: []byte(key)}}, Owner: 1, TTL: op.MaxLoadLease}, client.Local))
+	must(direct.Of(c.client).Ask(ctx, op.ClaimLoads{Loads: []op.Load{{Key: []byte(key)}}, Owner: 1, TTL: op.MaxLoadLease}, client.Local))
 }

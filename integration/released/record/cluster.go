@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/released"
 	launcher "github.com/ringraft/ringraft/integration/testkit/cluster"
 	"github.com/ringraft/ringraft/integration/testkit/redis"
@@ -77,7 +78,7 @@ func (c *cluster) start(ctx context.Context, program, name string) {
 
 func (c *cluster) addUser(ctx context.Context, name string, grant access.Grant, may ...string) {
 	rights := access.Rights{Grants: []access.Grant{grant}, May: must(access.ParseAbilities(may))}
-	check(c.client.SetUser(ctx, op.SetUser{Account: access.Account{Name: name, Secrets: []access.Secret{access.KeepSecret(released.Secret)}, Rights: rights}}))
+	check(direct.Of(c.client).Change(ctx, op.SetUser{Account: access.Account{Name: name, Secrets: []access.Secret{access.KeepSecret(released.Secret)}, Rights: rights}}))
 }
 
 // kill ends the processes without a chance to finish anything.
@@ -146,7 +147,7 @@ func (c *cluster) snapshotMeta(ctx context.Context) {
 	for range 4 {
 		writers.Go(func() {
 			for range 16384 / 4 {
-				check(c.client.SetConfig(ctx, "max-bytes", value))
+				check(direct.Of(c.client).SetConfig(ctx, "max-bytes", value))
 			}
 		})
 	}
@@ -160,7 +161,7 @@ func (c *cluster) snapshotMeta(ctx context.Context) {
 // split divides one group.
 func (c *cluster) split(ctx context.Context) {
 	want := len(must(c.client.Map(ctx)).Groups) + 1
-	check(c.client.SetGroups(ctx, want))
+	check(direct.Of(c.client).Change(ctx, op.SetGroups{Number: want}))
 	for len(must(c.client.Map(ctx)).Groups) < want {
 		time.Sleep(settle)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -40,7 +41,7 @@ func (c *cluster) fillUndone(ctx context.Context, name string) {
 	small := []byte(name + "undone")
 	large := []byte(name + "uploaded")
 	image := op.ImageOf(noRecords{}, small, op.Record{Value: []byte("as before")})
-	must(c.client.Ask(ctx, op.Replace{Key: small, Image: image}, client.Fresh))
-	must(c.client.Ask(ctx, op.Upload{Key: large, Piece: image}, client.Fresh))
-	must(c.client.Ask(ctx, op.Replace{Key: large, Pieces: 1, Sum: xxhash.Sum64(image)}, client.Fresh))
+	must(direct.Of(c.client).Ask(ctx, op.Replace{Key: small, Image: image}, client.Fresh))
+	must(direct.Of(c.client).Ask(ctx, op.Upload{Key: large, Piece: image}, client.Fresh))
+	must(direct.Of(c.client).Ask(ctx, op.Replace{Key: large, Pieces: 1, Sum: xxhash.Sum64(image)}, client.Fresh))
 }

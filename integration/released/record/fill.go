@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/released"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
@@ -25,9 +26,9 @@ const (
 // fill writes all that lasts, under names that have part in them.
 func (c *cluster) fill(ctx context.Context, part string) {
 	name := c.fillValues(ctx, part)
-	check(c.client.SetConfig(ctx, "max-value-bytes", fmt.Sprint(300_000+len(part))))
+	check(direct.Of(c.client).SetConfig(ctx, "max-value-bytes", fmt.Sprint(300_000+len(part))))
 	if c.level < op.Corrections {
-		check(c.client.SetConfig(ctx, "max-bytes", fmt.Sprint(64<<20+len(part))))
+		check(direct.Of(c.client).SetConfig(ctx, "max-bytes", fmt.Sprint(64<<20+len(part))))
 		return
 	}
 	c.fillCollections(name)
@@ -160,15 +161,15 @@ func (c *cluster) fillQueues(ctx context.Context, name string) {
 
 func (c *cluster) fillMeta(ctx context.Context, name, part string) {
 	c.addUser(ctx, part, access.Grant{Prefix: name, Read: true}, "scan")
-	check(c.client.PinKey(ctx, name+"plain"))
-	check(c.client.SetReaders(ctx, part, 1))
-	check(c.client.Revoke(ctx, op.Revoke{Serial: fmt.Sprintf("%x", part), Ends: time.Now().Add(century).UnixMilli()}))
-	check(c.client.Invite(ctx, op.Invite{Node: "n4", ID: fmt.Appendf(nil, "%32s", part), Sealed: []byte("sealed"), TTL: op.MaxInvitationTTL}))
+	check(direct.Of(c.client).Change(ctx, op.Pin{Key: []byte(name + "plain")}))
+	check(direct.Of(c.client).Change(ctx, op.SetReaders{Zone: part, Count: int64(1)}))
+	check(direct.Of(c.client).Change(ctx, op.Revoke{Serial: fmt.Sprintf("%x", part), Ends: time.Now().Add(century).UnixMilli()}))
+	check(direct.Of(c.client).Change(ctx, op.Invite{Node: "n4", ID: fmt.Appendf(nil, "%32s", part), Sealed: []byte("sealed"), TTL: op.MaxInvitationTTL}))
 	for _, setting := range [][2]string{
 		{"max-bytes", "1MiB"}, {"eviction", "s3-fifo"}, {"balance", "off"}, {"replace-after", fmt.Sprint(len(part), "h")},
 		{"move-rate", fmt.Sprint(len(part), "GiB")}, {"notify-keyspace-events", "KEA"},
 	} {
-		check(c.client.SetConfig(ctx, setting[0], setting[1]))
+		check(direct.Of(c.client).SetConfig(ctx, setting[0], setting[1]))
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/released"
 	"github.com/ringraft/ringraft/internal/op"
 )
@@ -97,11 +98,11 @@ func recordCluster(ctx context.Context, c *cluster, path string) {
 		c.split(ctx)
 	}
 	if c.level >= op.Backups {
-		must(c.client.Save(ctx)) // in release 1.0.0, so does this
+		must(direct.Of(c.client).Save(ctx)) // in release 1.0.0, so does this
 	}
 	time.Sleep(3 * time.Second) // until transactions have ended, and elements are delivered
 	saveView(ctx, c, path)
-	status := must(c.client.Status(ctx))
+	status := must(direct.Of(c.client).Status(ctx))
 	c.tear(ctx, released.Torn, func() {}, c.kill)
 	if missing := save(c, path, status).Logs.Missing(want); len(missing) > 0 {
 		panic(fmt.Sprintf("the logs lack %q", missing))
@@ -113,19 +114,19 @@ func recordRestore(ctx context.Context, c *cluster, path string) {
 	if c.level >= op.Compact { // a restore is only in the log
 		c.snapshotAll()
 	}
-	id := must(c.client.BeginRestore(ctx))
+	id := must(direct.Of(c.client).BeginRestore(ctx))
 	refill := func(part string, version uint64) {
 		for _, node := range released.Nodes() {
 			key := []byte(released.Coming + c.tag(ctx, node) + part)
 			record := op.Adopted{Key: key, Record: op.Record{Value: []byte(part), Version: version}}
-			check(c.client.Refill(ctx, op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{record}}}))
+			check(direct.Of(c.client).Refill(ctx, op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{record}}}))
 		}
 	}
 	refill("snapshot", 1)
 	c.snapshotAll()
 	refill("log", 2)
 	saveView(ctx, c, path)
-	status := must(c.client.Status(ctx))
+	status := must(direct.Of(c.client).Status(ctx))
 	c.kill()
 	save(c, path, status)
 }

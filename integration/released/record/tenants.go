@@ -3,13 +3,14 @@ package main
 import (
 	"context"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/rule"
 )
 
 // This file writes what release 1.3.1 does not have.
 
 func (c *cluster) fillTenants(ctx context.Context, name, part string) {
-	check(c.client.SetConfig(ctx, "databases", "1024"))
+	check(direct.Of(c.client).SetConfig(ctx, "databases", "1024"))
 	check(c.client.SetRule(ctx, rule.Rule{Prefix: "@db700:", Evict: "never"}, false))
 	conn := c.dial("n2")
 	defer conn.Close()

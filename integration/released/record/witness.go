@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/released"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -44,7 +45,7 @@ func recordWitness(ctx context.Context, c *cluster, path string) {
 	c.run(ctx, "cluster", "config", "set", "archive", "none") // tests must not write there
 	time.Sleep(3 * time.Second)                               // until the pages of replaced values are gone
 	saveView(ctx, c, path)
-	status := must(c.client.Status(ctx))
+	status := must(direct.Of(c.client).Status(ctx))
 	c.kill()
 	save(c, path, status)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
@@ -101,15 +102,15 @@ func restoreUnderFaults(t *testing.T, c *simcluster.Cluster, seed uint64) {
 func restoreNumber(cl *client.Client, number int64, leaves bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
-	id, err := cl.BeginRestore(ctx)
+	id, err := direct.Of(cl).BeginRestore(ctx)
 	for i := 0; i < restoredKeys && err == nil; i++ {
 		r := op.Adopted{Key: []byte(restoredKey(i)), Record: op.Record{Value: strconv.AppendInt(nil, number, 10), Version: 1}}
-		err = cl.Refill(ctx, op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: testhash.Hash().SlotOf(r.Key), Records: []op.Adopted{r}}})
+		err = direct.Of(cl).Refill(ctx, op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: testhash.Hash().SlotOf(r.Key), Records: []op.Adopted{r}}})
 	}
 	if err != nil || leaves {
 		return errors.Join(client.ErrRefused, err)
 	}
-	return cl.EndRestore(ctx, op.Restore{ID: id, Done: true})
+	return direct.Of(cl).EndRestore(ctx, op.Restore{ID: id, Done: true})
 }
 
 // TestSimRestoresOnFullDisksChangeNothing.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/samples"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
@@ -148,14 +149,14 @@ func TestSimBackupsEndOnAFullDisk(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		saved, err := cl.Save(t.Context())
+		saved, err := direct.Of(cl).Save(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		full := c.Nodes[saved.Groups[0].Node]
 		full.Store.SetFull(errors.New("disk full"))
 		for last := false; err == nil && !last; {
-			_, last, err = cl.ReadSaved(t.Context(), saved.Groups[0], 0)
+			_, last, err = direct.Of(cl).ReadSaved(t.Context(), saved.Groups[0], 0)
 		}
 		if !errors.Is(err, client.ErrRefused) {
 			t.Errorf("reading half a copy ends with %v", err)

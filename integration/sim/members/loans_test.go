@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
@@ -94,7 +95,7 @@ func TestSimFullCacheEvictsForItsReplicas(t *testing.T) {
 	simcluster.InFakeTime(t, func(t *testing.T) {
 		c := newLendingCluster(t, "noeviction")
 		setReplicas := func(value string) error {
-			return c.From("n1").SetConfig(t.Context(), placement.ReplicasSetting, value)
+			return direct.Of(c.From("n1")).SetConfig(t.Context(), placement.ReplicasSetting, value)
 		}
 		awaitReplicas := func(want int) {
 			await(c, fmt.Sprint(want, " replicas"), func(m placement.Map) bool {

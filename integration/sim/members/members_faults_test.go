@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
@@ -37,7 +38,7 @@ func (c *changingCluster) any(random *rand.Rand) *client.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if inside := c.inUse[random.IntN(len(c.inUse))].Inside.Load(); inside != nil {
-		return client.Within(inside, new(callerpkg.Seen), access.System)
+		return direct.Within(inside, new(callerpkg.Seen), access.System)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
@@ -452,11 +453,11 @@ func TestSimResetsBesideLastingDataNeedAConfirmation(t *testing.T) {
 					t.Fatal(res.Err)
 				}
 				admin := c.From("n1")
-				err := admin.SetConfig(t.Context(), placement.DataLossSetting, placement.ResetOnLoss)
+				err := direct.Of(admin).SetConfig(t.Context(), placement.DataLossSetting, placement.ResetOnLoss)
 				if errors.Is(err, op.ErrRefused) != (name != "") {
 					t.Errorf("without a confirmation: %v", err)
 				}
-				err = admin.SetConfig(t.Context(), placement.DataLossSetting, placement.ResetOnLoss+placement.AllowLoss)
+				err = direct.Of(admin).SetConfig(t.Context(), placement.DataLossSetting, placement.ResetOnLoss+placement.AllowLoss)
 				if err != nil || !c.ClusterMap().Settings.ResetsGroups {
 					t.Errorf("with one: %v", err)
 				}

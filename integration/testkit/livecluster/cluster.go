@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/cluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
@@ -235,7 +236,7 @@ func CaughtUp(nodes []op.NodeStatus, members, copies int) error {
 func (c *Cluster) Status() ([]op.NodeStatus, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	return c.Client.Status(ctx)
+	return direct.Of(c.Client).Status(ctx)
 }
 
 func (c *Cluster) ClusterMap() placement.Map {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
@@ -198,7 +199,7 @@ func (c *Cluster) Get(id string, key []byte, level op.Level, bound uint64) op.Re
 // From returns a client within a node, or nil while the node is stopped.
 func (c *Cluster) From(id string) *client.Client {
 	if inside := c.Nodes[id].Inside.Load(); inside != nil {
-		return client.Within(inside, new(callerpkg.Seen), access.System)
+		return direct.Within(inside, new(callerpkg.Seen), access.System)
 	}
 	return nil
 }

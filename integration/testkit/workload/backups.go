@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/raftfsm"
 )
 
 // SavedNumbers saves the cluster, and returns the records of the backup that are numbers.
 func SavedNumbers(ctx context.Context, cl *client.Client) (map[string]int64, error) {
-	saved, err := cl.Save(ctx)
+	saved, err := direct.Of(cl).Save(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -23,7 +24,7 @@ func SavedNumbers(ctx context.Context, cl *client.Client) (map[string]int64, err
 		var state []byte
 		for last := false; !last; {
 			var part []byte
-			part, last, err = cl.ReadSaved(ctx, g, int64(len(state)))
+			part, last, err = direct.Of(cl).ReadSaved(ctx, g, int64(len(state)))
 			if err != nil {
 				return nil, err
 			}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"strings"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
@@ -149,3 +150,13 @@ func NeverEvicts(policy rule.Policy) string {
 
 // QuotaPolicy is the end of the text of [OverQuota]. A group adds it only with the switch LenientLocks.
 func QuotaPolicy(policy rule.Policy) string { return "; its policy " + NeverEvicts(policy) }
+
+// ComparePrefix orders rules by their prefixes, for a binary search.
+func ComparePrefix(r rule.Rule, prefix string) int { return strings.Compare(r.Prefix, prefix) }
+
+// DividesQuota reports whether a rule has a quota that groups divide among them. A prefix with a hash tag has all its keys in one group.
+func DividesQuota(r rule.Rule) bool {
+	_, rest, _ := strings.Cut(r.Prefix, "{")
+	tagged := strings.IndexByte(rest, '}') > 0
+	return r.MaxBytes != 0 && !tagged
+}

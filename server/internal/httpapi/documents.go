@@ -9,6 +9,7 @@ import (
 	"time"
 
 	api "github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/sys/strictjson"
 	"github.com/ringraft/ringraft/internal/text/document"
 )
@@ -91,5 +92,5 @@ func effectsOf(docs []document.Operation) ([]api.Op, *problem) {
 	if err != nil {
 		return nil, failureOf("then", "effects", err)
 	}
-	return api.TxnOf(txn).Then, nil
+	return direct.Txn(txn).Then, nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	api "github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/text/document"
@@ -22,7 +23,9 @@ import (
 const fenceHeader = "Ringraft-Fence"
 
 // cluster returns a client of the cluster that shares what this call has seen.
-func (c *call) cluster() *api.Client { return api.Within(c.server.cfg.Cluster, &c.seen, c.reads.User) }
+func (c *call) cluster() *api.Client {
+	return direct.Within(c.server.cfg.Cluster, &c.seen, c.reads.User)
+}
 
 // under is cluster for writes: they are done under the lock that the request names.
 func (c *call) under() *api.Client {

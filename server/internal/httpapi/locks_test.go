@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	api "github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
@@ -396,7 +396,7 @@ func TestOutboxes(t *testing.T) {
 func TestEventsAreNotTakenWithoutTheMemoryToSendThem(t *testing.T) {
 	t.Parallel()
 	f := startFront(t, Config{Memory: budget.New(1 << 20)})
-	orders := api.Within(f.server.cfg.Cluster, new(caller.Seen), access.System).OutboxAt("orders")
+	orders := direct.Within(f.server.cfg.Cluster, new(caller.Seen), access.System).OutboxAt("orders")
 	if _, err := orders.Emit(t.Context(), "order:7", make([]byte, 1<<20)); err != nil {
 		t.Fatal(err)
 	}

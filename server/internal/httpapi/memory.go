@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	api "github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
@@ -87,7 +88,7 @@ func (c *call) readReserved(ctx context.Context, o op.Read, opts caller.Options)
 // countedCluster is cluster for a call whose reads can return long values. These run one at a time.
 func (c *call) countedCluster() *api.Client {
 	var turn sync.Mutex
-	return c.cluster().Counted(func(ctx context.Context, o op.Read, opts caller.Options) op.Result {
+	return direct.Of(c.cluster()).Counted(func(ctx context.Context, o op.Read, opts caller.Options) op.Result {
 		if isShortRead(o) {
 			c.client.account.EndRequest() // the call has dropped its earlier answers, and may wait for long
 			return c.server.cfg.Cluster.Do(ctx, o, opts)

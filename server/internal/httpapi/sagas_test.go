@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	api "github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/queue"
@@ -21,7 +21,7 @@ import (
 // startSaga starts a saga whose only step never gets an answer. It returns what lets a worker try once.
 func (f *front) startSaga(name, id string) (try func()) {
 	f.t.Helper()
-	c := api.Within(f.server.cfg.Cluster, new(caller.Seen), access.System)
+	c := direct.Within(f.server.cfg.Cluster, new(caller.Seen), access.System)
 	s := saga.Saga[int]{Name: name, Pivot: saga.Step[int]{Name: "pay", Do: func(context.Context, *saga.Call[int]) error { return errors.New("no answer") }}}
 	if _, err := s.Start(f.t.Context(), c, id, 0); err != nil {
 		f.t.Fatal(err)
@@ -108,7 +108,7 @@ func TestAListOfSagasEndsWhereTheMemoryDoes(t *testing.T) {
 	t.Parallel()
 	const sagas, size = 20, 100_000
 	f := startFront(t, Config{Memory: budget.New(1 << 20)})
-	c := api.Within(f.server.cfg.Cluster, new(caller.Seen), access.System)
+	c := direct.Within(f.server.cfg.Cluster, new(caller.Seen), access.System)
 	s := saga.Saga[string]{Name: "order", Pivot: saga.Step[string]{Name: "pay", Do: saga.Nothing[string]}}
 	for i := range sagas {
 		if _, err := s.Start(t.Context(), c, strconv.Itoa(i), strings.Repeat("x", size)); err != nil {

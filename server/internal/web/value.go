@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 )
@@ -117,7 +118,7 @@ func (d *Dashboard) put(out http.ResponseWriter, r *http.Request) {
 			}
 		}
 		unchanged := op.Cond{Kind: op.CondVersion, Version: version}
-		res, err := k.client.Ask(ctx, op.Set{Key: []byte(k.key), Value: body, KeepTTL: true, KeepProtection: true, Cond: unchanged}, client.Local)
+		res, err := direct.Of(k.client).Ask(ctx, op.Set{Key: []byte(k.key), Value: body, KeepTTL: true, KeepProtection: true, Cond: unchanged}, client.Local)
 		if res.Unmet {
 			return errChanged
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
 )
@@ -136,7 +137,7 @@ func TestEditingAPageOfAStringKeepsAllElse(t *testing.T) {
 	b.expect(200, "PUT /value", "\xff", place...)
 	b.expect(409, "PUT /value", "late", place...)
 	b.expect(409, "PUT /value", "late", place[:4]...)
-	got, err := b.c.Ask(t.Context(), op.Get{Key: []byte("k"), Inspect: true}, client.Fresh)
+	got, err := direct.Of(b.c).Ask(t.Context(), op.Get{Key: []byte("k"), Inspect: true}, client.Fresh)
 	if want := first.Text + "\xff" + whole[len(first.Text+second.Text):]; err != nil || string(got.Value) != want || got.TTL == 0 || got.Number != op.InspectedProtected {
 		t.Errorf("%d bytes, TTL %d, protection %d, %v; want %d bytes, a TTL and protection", len(got.Value), got.TTL, got.Number, err, len(want))
 	}

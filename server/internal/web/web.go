@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -154,7 +155,7 @@ func (d *Dashboard) ask(out http.ResponseWriter, r *http.Request, limit time.Dur
 	}
 	doc, err := func() (any, error) {
 		defer func() { <-d.asks }() // others need not wait until the answer is read
-		return do(ctx, client.Within(d.cfg.Cluster, new(caller.Seen), access.In(ctx)))
+		return do(ctx, direct.Within(d.cfg.Cluster, new(caller.Seen), access.In(ctx)))
 	}()
 	answer(out, doc, err)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/reconcile"
 	"github.com/ringraft/ringraft/saga"
@@ -84,12 +85,12 @@ func readWork(ctx context.Context, c *client.Client, prefix string) (work, error
 			w.More = true
 			break
 		}
-		w.Queues = append(w.Queues, queueLine{s.Name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, age(s.Oldest, c.Now()), s.Paused})
+		w.Queues = append(w.Queues, queueLine{s.Name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, age(s.Oldest, direct.Of(c).Now()), s.Paused})
 		if len(w.Jobs) >= mostLines {
 			w.More = true
 			continue
 		}
-		jobs, err := notable(ctx, queue.New(c, s.Name), s, c.Now())
+		jobs, err := notable(ctx, queue.New(c, s.Name), s, direct.Of(c).Now())
 		if err != nil {
 			return w, err
 		}

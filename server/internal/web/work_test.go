@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/onenode"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/queue"
@@ -33,7 +34,7 @@ func newBoard(t *testing.T) *board {
 	cluster := caller.Within(node, 5*time.Second)
 	t.Cleanup(func() { _ = cluster.Close() }) // never fails
 	node.Start(cluster.DoPart)
-	return &board{t, New(Config{Cluster: cluster}), client.Within(cluster, new(caller.Seen), access.System), access.System}
+	return &board{t, New(Config{Cluster: cluster}), direct.Within(cluster, new(caller.Seen), access.System), access.System}
 }
 
 // ask sends a request as the page does, and returns the status and the body of the answer.

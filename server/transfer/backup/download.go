@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -27,7 +28,7 @@ var ErrCopyGone = fmt.Errorf("the node no longer has its copy, because it was re
 func Download(ctx context.Context, c *client.Client, g op.SavedGroup, offset int64, write func([]byte) error) error {
 	grown := time.Now()
 	for failures := 0; ; {
-		b, last, err := c.ReadSaved(ctx, g, offset)
+		b, last, err := direct.Of(c).ReadSaved(ctx, g, offset)
 		switch {
 		case errors.Is(err, client.ErrRefused) && !errors.Is(err, op.ErrForbidden):
 			return ErrCopyGone

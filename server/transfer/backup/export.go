@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
@@ -89,7 +90,7 @@ func (e Export) Each(ctx context.Context, visit func(transfer.Key) error) (Expor
 // run calls take for each key and library.
 func (e Export) run(ctx context.Context, take func(parts transfer.Source) error) (Exported, error) {
 	run := &exporter{Export: e, take: take}
-	run.at = transfer.Instant{Hash: e.Client.SlotHash(), Time: e.Saved.Time - e.Saved.WallOffset, WallOffset: e.Saved.WallOffset}
+	run.at = transfer.Instant{Hash: direct.Of(e.Client).SlotHash(), Time: e.Saved.Time - e.Saved.WallOffset, WallOffset: e.Saved.WallOffset}
 	for _, g := range e.Saved.Groups {
 		if err := run.group(ctx, g); err != nil {
 			return run.found, fmt.Errorf("exporting group %d from %s: %w", g.Group, g.Node, err)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
@@ -32,7 +33,7 @@ func (p *Plan) FitQuotas(r Records) error {
 			continue
 		}
 		prefix := r.Prefix
-		restored, found := slices.BinarySearchFunc(p.Rules, prefix, rule.ComparePrefix)
+		restored, found := slices.BinarySearchFunc(p.Rules, prefix, rulematch.ComparePrefix)
 		switch {
 		case !found:
 			return fmt.Errorf("the cluster's quota for %s is too small for the backup; raise it to %s: %w", database.Quote(prefix), placement.FormatSize(need), client.ErrConditionNotMet)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
@@ -94,7 +95,7 @@ func (r *Replica) noteUsage(m *placement.Map) (changed bool) {
 	now.prefixes = map[string]int64{}
 	rules := fsm.Rules().Rules
 	for _, s := range rules {
-		if s.DividesQuota() {
+		if rulematch.DividesQuota(s.Rule) {
 			now.prefixes[s.Prefix] = s.Bytes
 			changed = changed || differs(r.reported.prefixes[s.Prefix], s.Bytes, s.MaxBytes)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
@@ -28,7 +29,7 @@ func confirmResets(ctx context.Context, cmd *console.Invocation, refusal error) 
 			return err
 		}
 	}
-	return cmd.Client.SetConfig(ctx, placement.DataLossSetting, placement.ResetOnLoss+placement.AllowLoss)
+	return direct.Of(cmd.Client).SetConfig(ctx, placement.DataLossSetting, placement.ResetOnLoss+placement.AllowLoss)
 }
 
 func cacheFindings(m placement.Map, nodes []op.NodeStatus) (found []string) {

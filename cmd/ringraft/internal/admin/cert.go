@@ -14,7 +14,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
@@ -238,7 +238,7 @@ Examples:
 			if err := cmd.Connect(); err != nil {
 				return err
 			}
-			if err := cmd.Client.Invite(ctx, op.Invite{Node: args[0], ID: token.ID(), Sealed: sealed, TTL: valid.Milliseconds()}); err != nil {
+			if err := direct.Of(cmd.Client).Change(ctx, op.Invite{Node: args[0], ID: token.ID(), Sealed: sealed, TTL: valid.Milliseconds()}); err != nil {
 				return fmt.Errorf("inviting %s: %w", console.Quoted(args[0]), err)
 			}
 			return cmd.Show(map[string]string{"node": args[0], "token": token.String()}, token)
@@ -272,7 +272,7 @@ Examples:
 			}
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
-			sealed, err := client.Accept(ctx, endpoints, token.ID())
+			sealed, err := direct.Accept(ctx, endpoints, token.ID())
 			if err != nil {
 				return fmt.Errorf("fetching the certificate: %w", err)
 			}
@@ -306,7 +306,7 @@ Examples:
 			if err := cmd.Connect(); err != nil {
 				return err
 			}
-			if err := cmd.Client.Revoke(ctx, op.Revoke{Serial: certs.SerialOf(cert), Ends: cert.NotAfter.UnixMilli()}); err != nil {
+			if err := direct.Of(cmd.Client).Change(ctx, op.Revoke{Serial: certs.SerialOf(cert), Ends: cert.NotAfter.UnixMilli()}); err != nil {
 				return fmt.Errorf("revoking the certificate of %s: %w", certs.NameOf(cert), err)
 			}
 			cmd.Note("the certificate of %s is revoked", certs.NameOf(cert))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/data/forecast"
 	"github.com/ringraft/ringraft/internal/op"
@@ -72,7 +73,7 @@ func examine(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	}
 	r := report{Version: server.Version(), Time: time.Now().UnixMilli(), Status: NewStatusDocument(m, nodes), Nodes: nodes, Settings: settingValues(m.ListSettings())}
 	checkEndpoints(ctx, cmd).amend(&r.Status)
-	if r.Events, err = cmd.Client.History(ctx, 0); err != nil {
+	if r.Events, err = direct.Of(cmd.Client).History(ctx, 0); err != nil {
 		cmd.Note("there are no events: %v", err)
 	}
 	r.Compression, err = estimateCompression(ctx, cmd.Client, m, nodes)

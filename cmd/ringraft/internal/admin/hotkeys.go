@@ -7,7 +7,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/text/document"
 )
 
@@ -53,15 +55,15 @@ Examples:
 }
 
 func pinKey(ctx context.Context, cmd *console.Invocation, args []string) error {
-	return console.Wrapf(cmd.Client.PinKey(ctx, args[0]), "pinning %s", console.Quoted(args[0]))
+	return console.Wrapf(direct.Of(cmd.Client).Change(ctx, op.Pin{Key: []byte(args[0])}), "pinning %s", console.Quoted(args[0]))
 }
 
 func unpinKey(ctx context.Context, cmd *console.Invocation, args []string) error {
-	return console.Wrapf(cmd.Client.UnpinKey(ctx, args[0]), "unpinning %s", console.Quoted(args[0]))
+	return console.Wrapf(direct.Of(cmd.Client).Change(ctx, op.Pin{Key: []byte(args[0]), End: true}), "unpinning %s", console.Quoted(args[0]))
 }
 
 func showHotKeys(ctx context.Context, cmd *console.Invocation, _ []string) error {
-	nodes, err := cmd.Client.HotKeys(ctx)
+	nodes, err := direct.Of(cmd.Client).HotKeys(ctx)
 	if err != nil {
 		return fmt.Errorf("fetching the hot keys: %w", err)
 	}

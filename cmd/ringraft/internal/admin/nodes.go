@@ -9,7 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -104,7 +106,7 @@ func empty(ctx context.Context, cmd *console.Invocation, node, state string, s p
 	if cmd.CLI.Bool("dry-run") {
 		return dryRun(ctx, cmd, func(m placement.Map, r placement.Report) ([]placement.Proposal, error) { return m.Vacate(node, s, r) })
 	}
-	if err := cmd.Client.SetNode(ctx, node, state); err != nil {
+	if err := direct.Of(cmd.Client).Change(ctx, op.SetNode{Node: node, State: state}); err != nil {
 		return fmt.Errorf("changing node %s: %w", console.Quoted(node), err)
 	}
 	return follow(ctx, cmd, func(m placement.Map) (left int, text string) {

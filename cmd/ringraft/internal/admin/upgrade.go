@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
@@ -56,12 +57,12 @@ func upgrade(ctx context.Context, cmd *console.Invocation, _ []string) error {
 		return console.Usagef("the upgrade can harm programs of this cluster: %s. See ringraft cluster upgrade-check, and then add %s",
 			open[0].Text, acceptFlag(open))
 	}
-	level, err := cmd.Client.Upgrade(ctx)
+	level, err := direct.Of(cmd.Client).Upgrade(ctx)
 	if err != nil {
 		return fmt.Errorf("upgrading the cluster: %w", err)
 	}
 	if policy != "" { // the oldest levels lack the setting
-		if err := cmd.Client.SetConfig(ctx, "maxmemory-policy", policy); err != nil {
+		if err := direct.Of(cmd.Client).SetConfig(ctx, "maxmemory-policy", policy); err != nil {
 			return fmt.Errorf("the feature level is %d, but the policy may be unchanged; run %s: %w", level, policyRemedy, err)
 		}
 	}

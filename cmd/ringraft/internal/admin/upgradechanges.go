@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
@@ -56,7 +57,7 @@ func upgradeChanges(ctx context.Context, c *client.Client, m placement.Map, node
 	if compat.At(m.FeatureLevel).SafeDefaults {
 		return changes
 	}
-	users, err := c.Users(ctx)
+	users, err := direct.Of(c).Users(ctx)
 	if err != nil {
 		changes = append(changes, upgradeChange{Name: "users", Text: fmt.Sprintf("the users are not checked: %v", err), Remedy: "repeat this as an administrator"})
 	} else {

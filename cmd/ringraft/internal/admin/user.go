@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/auth/rightscheck"
@@ -84,7 +85,7 @@ Examples:
 				Description: "Its open connections lose all permissions.\n\nExamples:\n  ringraft user remove shop",
 				Flags:       console.ClientFlags(),
 				Action: con.ConnectedAction(1, 1, func(ctx context.Context, cmd *console.Invocation, args []string) error {
-					return cmd.Client.SetUser(ctx, op.SetUser{Account: access.Account{Name: args[0]}, Remove: true})
+					return direct.Of(cmd.Client).Change(ctx, op.SetUser{Account: access.Account{Name: args[0]}, Remove: true})
 				}),
 			},
 			{
@@ -163,7 +164,7 @@ func changeUser(ctx context.Context, cmd *console.Invocation, args []string) err
 		return err
 	}
 	var warnings []string
-	err = cmd.Client.ChangeUser(ctx, a.Name, func(old access.Account) (op.SetUser, error) {
+	err = direct.Of(cmd.Client).ChangeUser(ctx, a.Name, func(old access.Account) (op.SetUser, error) {
 		if old.Name == "" && !cmd.CLI.Bool("create") {
 			return op.SetUser{}, noUser(a.Name)
 		}
@@ -220,7 +221,7 @@ func limitUser(ctx context.Context, cmd *console.Invocation, args []string) erro
 	if !slices.ContainsFunc(limitFlags(), func(flag cli.Flag) bool { return cmd.CLI.IsSet(flag.Names()[0]) }) {
 		return console.Usagef("name a limit, such as --max-connections")
 	}
-	return cmd.Client.ChangeUser(ctx, args[0], func(user access.Account) (op.SetUser, error) {
+	return direct.Of(cmd.Client).ChangeUser(ctx, args[0], func(user access.Account) (op.SetUser, error) {
 		if user.Name == "" {
 			return op.SetUser{}, noUser(args[0])
 		}
@@ -246,7 +247,7 @@ func noUser(name string) error {
 // the secret may be the only one with which an administrator can log in.
 func storeWithSecret(ctx context.Context, cmd *console.Invocation, name string, change func(access.Account) (op.SetUser, error)) error {
 	text, kept := access.NewSecret()
-	err := cmd.Client.ChangeUser(ctx, name, func(old access.Account) (op.SetUser, error) {
+	err := direct.Of(cmd.Client).ChangeUser(ctx, name, func(old access.Account) (op.SetUser, error) {
 		o, err := change(old)
 		o.Account.Secrets, o.Account.NoPass = []access.Secret{kept}, false
 		return o, err
@@ -258,7 +259,7 @@ func storeWithSecret(ctx context.Context, cmd *console.Invocation, name string, 
 }
 
 func listUsers(ctx context.Context, cmd *console.Invocation, _ []string) error {
-	all, err := cmd.Client.Users(ctx)
+	all, err := direct.Of(cmd.Client).Users(ctx)
 	if err != nil {
 		return fmt.Errorf("fetching the users: %w", err)
 	}

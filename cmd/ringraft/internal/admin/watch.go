@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
@@ -158,7 +159,7 @@ const pollInterval = 500 * time.Millisecond
 
 func printEvents(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	for last := uint64(0); ; {
-		events, err := cmd.Client.History(ctx, last)
+		events, err := direct.Of(cmd.Client).History(ctx, last)
 		if ctx.Err() != nil {
 			return nil // an interrupt is how it ends
 		}

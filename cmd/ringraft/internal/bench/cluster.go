@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -30,7 +31,7 @@ func NewCluster(cl *client.Client, level client.Level, ttl time.Duration, groupO
 	}
 	c := &Cluster{client: cl, reads: []client.ReadOption{client.At(level)}, groups: make([]int, op.Slots), count: 1}
 	if cl != nil {
-		c.hash = cl.SlotHash()
+		c.hash = direct.Of(cl).SlotHash()
 	}
 	if ttl > 0 {
 		c.writes = append(c.writes, client.WithTTL(ttl))

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/text/document"
 )
@@ -60,7 +61,7 @@ func printAnswer(cmd *console.Invocation, name, key string, a client.Answer) err
 		return cmd.PrintJSON(struct {
 			document.KeyField
 			document.Answer
-		}{console.NewKey(key), document.NewAnswer(a.Elements(), a.Value.Version)})
+		}{console.NewKey(key), document.NewAnswer(direct.Elements(a), a.Value.Version)})
 	}
 	for _, line := range lines {
 		if err := cmd.Print(string(line)); err != nil {

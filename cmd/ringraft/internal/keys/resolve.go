@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/jobs"
 	"github.com/ringraft/ringraft/internal/op"
@@ -114,11 +115,11 @@ func printResolution(cmd *console.Invocation, o op.Op, r client.Resolution) erro
 	case op.MDelete:
 		return printDeleted(cmd, r.Keys)
 	case op.Txn:
-		return printTxn(cmd, newTxnOutcome(cmd.Client.SlotHash(), o, r.Txn))
+		return printTxn(cmd, newTxnOutcome(direct.Of(cmd.Client).SlotHash(), o, r.Txn))
 	case op.MSet:
 		return printStored(cmd, r.Keys)
 	case op.Emit:
-		return jobs.PrintEventID(cmd, op.EventID(cmd.Client.SlotHash().SlotOf(o.Key), uint64(r.Number)))
+		return jobs.PrintEventID(cmd, op.EventID(direct.Of(cmd.Client).SlotHash().SlotOf(o.Key), uint64(r.Number)))
 	case op.Take:
 		return cmd.Show(jobs.LimitDocument{OK: true, Left: r.Number}, r.Number)
 	case op.Element:

@@ -15,6 +15,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/alldatabases"
 	"github.com/ringraft/ringraft/integration/testkit/cluster"
 	"github.com/ringraft/ringraft/integration/testkit/oracle"
@@ -140,7 +141,7 @@ func (c *testCluster) wantNotes(texts ...string) {
 
 func (c *testCluster) set(name, value string) {
 	c.t.Helper()
-	mustSucceed(c.t, c.client.SetConfig(c.t.Context(), name, value))
+	mustSucceed(c.t, direct.Of(c.client).SetConfig(c.t.Context(), name, value))
 }
 
 func (c *testCluster) setRule(r rule.Rule) {

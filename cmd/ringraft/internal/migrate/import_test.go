@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/helddeadline"
@@ -176,10 +177,10 @@ func TestEstimateCoversTheStoredSize(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
 	c := startCluster(t)
-	keys := transfer.NewLoader(transfer.LoaderConfig{Cluster: c.client, Map: c.open().placed, Patience: patience, Images: true})
+	keys := transfer.NewLoader(transfer.LoaderConfig{Cluster: direct.Of(c.client), Map: c.open().placed, Patience: patience, Images: true})
 	defer keys.Close()
 	stored := func() (bytes int64) {
-		nodes, err := c.client.Status(t.Context())
+		nodes, err := direct.Of(c.client).Status(t.Context())
 		mustSucceed(t, err)
 		for _, r := range nodes[0].Replicas {
 			bytes += r.Bytes - r.SessionBytes

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/server/transfer"
@@ -30,7 +31,7 @@ type loader struct {
 // newLoader shuts out the batches of the journal's earlier loader.
 func (j *journal) newLoader(ctx context.Context) (*loader, error) {
 	c := j.cluster
-	cfg := transfer.LoaderConfig{Cluster: c.client, Map: c.placed, Patience: patience, WallNow: c.now, Images: transfer.TakesImages(ctx, c.client)}
+	cfg := transfer.LoaderConfig{Cluster: direct.Of(c.client), Map: c.placed, Patience: patience, WallNow: c.now, Images: transfer.TakesImages(ctx, direct.Of(c.client))}
 	cfg.Status = c.status
 	if c.evicts { // a fence could be evicted
 		cfg.Evictions = c.evictions
@@ -52,7 +53,7 @@ func (c *Cluster) claimLanes(ctx context.Context, journal string) (map[uint64]op
 		err := retry(ctx, func() error {
 			text, _ := json.Marshal(progress{Owner: rand.Text()}) // strings and numbers
 			claim := op.Element{Key: name, Name: []byte("hset"), Args: [][]byte{[]byte("progress"), text}}
-			res, err := c.client.Ask(ctx, claim, client.Local)
+			res, err := direct.Of(c.client).Ask(ctx, claim, client.Local)
 			fences[lane.Group] = op.Compare{Key: name, Cond: op.Cond{Kind: op.CondVersion, Version: res.Version}}
 			return err
 		})

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/server/transfer/backup"
 )
@@ -13,7 +14,7 @@ func TestAStringInPagesIsExportedWhole(t *testing.T) {
 	c := startCluster(t)
 	c.do("SETRANGE", "k", 200_000, "tail")
 	c.do("SETRANGE", "k", 0, "head")
-	saved, err := c.client.Save(t.Context())
+	saved, err := direct.Of(c.client).Save(t.Context())
 	mustSucceed(t, err)
 	var file strings.Builder
 	_, err = backup.Export{Client: c.client, Saved: saved}.WriteDump(t.Context(), rdb.NewWriter(&file, rdb.Redis))

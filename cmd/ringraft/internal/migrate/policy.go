@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -70,7 +71,7 @@ func (c *Cluster) setPolicy(ctx context.Context, policy string) error {
 		c.note(fmt.Sprintf("the cluster keeps its maxmemory-policy %v; the source has %s", own, policy))
 		return nil
 	}
-	if err := retry(ctx, func() error { return c.client.SetConfig(ctx, "maxmemory-policy", policy) }); err != nil {
+	if err := retry(ctx, func() error { return direct.Of(c.client).SetConfig(ctx, "maxmemory-policy", policy) }); err != nil {
 		return fmt.Errorf("setting the source's maxmemory-policy: %w", err)
 	}
 	c.note("maxmemory-policy is now " + policy + ", as at the source")

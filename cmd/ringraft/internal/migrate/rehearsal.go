@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
@@ -66,7 +67,7 @@ func (r *rehearsal) connect(ctx context.Context, login Server, note func(string)
 	if err != nil {
 		return err
 	}
-	if err := r.client.SetConfig(ctx, "max-bytes", fmt.Sprint(r.room)); err != nil {
+	if err := direct.Of(r.client).SetConfig(ctx, "max-bytes", fmt.Sprint(r.room)); err != nil {
 		return err
 	}
 	r.Cluster, err = OpenCluster(ctx, r.client, login, note)

@@ -15,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/redisstart"
 	"github.com/ringraft/ringraft/internal/auth/login"
+	"github.com/ringraft/ringraft/internal/sys/hidden"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/server/redisconf"
 	"github.com/ringraft/ringraft/server/startup"
@@ -130,7 +131,7 @@ func (n *redisNode) settings() map[string]string {
 }
 
 func (n *redisNode) start(cfg server.Config) (*server.Node, error) {
-	node, err := server.NewWithPlan(cfg, n.plan)
+	node, err := hidden.Open[*server.Node]().NewWithPlan(cfg, n.plan)
 	if err != nil {
 		return nil, n.inDirectives(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/recovery"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
+	"github.com/ringraft/ringraft/internal/sys/hidden"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server"
 )
@@ -91,7 +92,7 @@ func (r *firstRestore) awaitTurn(ctx context.Context) bool {
 }
 
 func (r *firstRestore) restore(ctx context.Context) error {
-	dial, fronts, err := r.node.OpenPrivateFronts(ctx)
+	dial, fronts, err := hidden.Open[*server.Node]().OpenPrivateFronts(ctx, r.node)
 	if err != nil {
 		return err
 	}

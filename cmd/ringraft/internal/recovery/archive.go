@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/op"
@@ -229,7 +230,7 @@ const (
 )
 
 func takeBase(ctx context.Context, cmd *console.Invocation, _ []string) error {
-	asked, _, err := cmd.Client.RestorePoint(ctx, op.RestorePoint{Reason: op.PointBase})
+	asked, _, err := direct.Of(cmd.Client).RestorePoint(ctx, op.RestorePoint{Reason: op.PointBase})
 	if err != nil {
 		return fmt.Errorf("asking for a base: %w", err)
 	}

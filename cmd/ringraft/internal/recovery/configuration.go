@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/placement"
@@ -29,7 +30,7 @@ func planConfiguration(ctx context.Context, cmd *console.Invocation, file backup
 		}
 	}
 	if !cmd.CLI.Bool("no-users") {
-		own, err := cmd.Client.Users(ctx)
+		own, err := direct.Of(cmd.Client).Users(ctx)
 		if err == nil {
 			err = plan.AddUsers(own, serialOf(cmd.TLS()))
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server/transfer/backup"
@@ -19,7 +20,7 @@ const shownOutboxes = 10
 // convert makes f yield its records for the cluster's hash. It changes nothing in the cluster. The notes say what is left out.
 // Only a conversion that leaves something out needs --convert.
 func (f *backupFile) convert(cmd *console.Invocation, from op.Hash) (notes []string, err error) {
-	to := cmd.Client.SlotHash()
+	to := direct.Of(cmd.Client).SlotHash()
 	r, err := f.newReader()
 	if err != nil {
 		return nil, err

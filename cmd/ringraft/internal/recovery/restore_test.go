@@ -32,8 +32,8 @@ func TestABackupWithoutRoomIsRefused(t *testing.T) {
 		{1 << 30, 0, 0, ""},
 		{2 << 30, 0, 0, ""},
 		{3 << 30, 0, 0, "group 1 would get about 1.5 GiB, and has room for 1.0 GiB; raise max-bytes"},
-		{1 << 30, 1 << 30, 3 << 30, ""},
-		{1 << 30, 1 << 30, 2 << 30, "n1 has 2.0 GiB for records, and needs 3.0 GiB"},
+		{1 << 30, 1 << 30, 2 << 30, ""},
+		{1 << 30, 1 << 30, 3 << 29, "n1 has 1.5 GiB for records, and needs 2.0 GiB"},
 	} {
 		slots := make([]int64, op.Slots)
 		for slot := range slots {

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer/archive"
@@ -72,5 +73,5 @@ func restoreUnlessDone(ctx context.Context, cmd *console.Invocation, file backup
 }
 
 func endWait(ctx context.Context, c *client.Client) error {
-	return c.SetConfig(ctx, placement.AwaitRestoreSetting, "off")
+	return direct.Of(c).SetConfig(ctx, placement.AwaitRestoreSetting, "off")
 }

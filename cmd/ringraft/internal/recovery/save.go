@@ -16,6 +16,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/op"
@@ -233,7 +234,7 @@ func BeginCopies(ctx context.Context, cmd *console.Invocation) (op.Saved, error)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
-		saved, err := cmd.Client.Save(ctx)
+		saved, err := direct.Of(cmd.Client).Save(ctx)
 		if errors.Is(err, client.ErrUnknownOutcome) {
 			err = fmt.Errorf("%w: %v", client.ErrUnavailable, err)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/undo"
 	"github.com/ringraft/ringraft/internal/op"
@@ -184,7 +185,7 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 
 func applyUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, plan *undo.Plan, to int64) error {
 	note := fmt.Sprintf("%s back to %s; keys to change: %d", describeScope(scope), formatTime(to), plan.Changes())
-	before, _, err := cmd.Client.RestorePoint(ctx, op.RestorePoint{Reason: op.PointUndo, Note: note})
+	before, _, err := direct.Of(cmd.Client).RestorePoint(ctx, op.RestorePoint{Reason: op.PointUndo, Note: note})
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w: %v", client.ErrUnavailable, err)
 	}

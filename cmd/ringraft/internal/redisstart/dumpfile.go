@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/internal/sys/writeback"
 	"github.com/ringraft/ringraft/server/startup"
@@ -94,7 +95,7 @@ func (d *dumpFile) export(ctx context.Context, c *client.Client, path string) (b
 	}
 	begin, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	saved, err := c.Save(begin)
+	saved, err := direct.Of(c).Save(begin)
 	if err != nil {
 		return backup.Exported{}, err
 	}

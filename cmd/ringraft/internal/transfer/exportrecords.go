@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/internal/op"
@@ -50,7 +51,7 @@ func eachKey(ctx context.Context, cmd *console.Invocation, visit func(transfer.K
 	if cmd.CLI.String("prefix") != "" || cmd.CLI.IsSet("read") || cmd.CLI.IsSet("token") {
 		return scan.run(ctx)
 	}
-	saved, err := cmd.Client.Save(ctx)
+	saved, err := direct.Of(cmd.Client).Save(ctx)
 	if err != nil && !errors.Is(err, op.ErrForbidden) && ctx.Err() == nil {
 		cmd.Note("the keys are scanned, because no copy of one instant can be made: %v", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/recordfile"
 	"github.com/ringraft/ringraft/internal/op"
@@ -104,7 +105,7 @@ func (c *conflicts) flush(ctx context.Context) error {
 func (c *conflicts) ask(ctx context.Context, group uint64) error {
 	keys := c.waiting[group]
 	delete(c.waiting, group)
-	res, err := c.client.Ask(ctx, op.MStat{Keys: keys}, client.Fresh)
+	res, err := direct.Of(c.client).Ask(ctx, op.MStat{Keys: keys}, client.Fresh)
 	if errors.Is(err, op.ErrForbidden) {
 		return fmt.Errorf("looking for keys that would be overwritten, which --merge allows: %w", err)
 	}

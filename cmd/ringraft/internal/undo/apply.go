@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server/transfer"
 )
@@ -27,18 +28,18 @@ func (p *Plan) Apply(ctx context.Context, progress func(keys int)) (Counts, erro
 	if p.mayEvict || p.estimated {
 		write = p.writeWatching
 	}
-	err := write(ctx, transfer.LoaderConfig{Cluster: p.client, Map: p.placed, Status: p.client.Status, Patience: patience}, done)
+	err := write(ctx, transfer.LoaderConfig{Cluster: direct.Of(p.client), Map: p.placed, Status: direct.Of(p.client).Status, Patience: patience}, done)
 	p.Spared = done.spared
 	return done.counts, err
 }
 
 // writeWatching is write for a plan that may cause evictions. They are an error unless the scope allows them.
 func (p *Plan) writeWatching(ctx context.Context, cfg transfer.LoaderConfig, done *tally) error {
-	nodes, err := p.client.Status(ctx)
+	nodes, err := direct.Of(p.client).Status(ctx)
 	if err != nil {
 		return fmt.Errorf("looking for evictions: %w", err)
 	}
-	cfg.Evictions = transfer.WatchEvictions(p.client, p.placed, nodes, p.client.Status)
+	cfg.Evictions = transfer.WatchEvictions(direct.Of(p.client), p.placed, nodes, direct.Of(p.client).Status)
 	cfg.Evictions.ListIn(p.evictedKeys)
 	if !p.mayEvict {
 		err = cfg.Evictions.IgnoreQuotas(ctx, func(prefix string) bool { return !p.budget.raisesRule(prefix) })

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 )
@@ -167,7 +168,7 @@ func TestInterruptedUploadChangesNothing(t *testing.T) {
 		t.Errorf("err = %v, want a known failure", err)
 	}
 	c.expectCounts(counts, Counts{})
-	_, err = c.client.Ask(t.Context(), op.Replace{Key: []byte("large"), Pieces: 1}, client.Fresh)
+	_, err = direct.Of(c.client).Ask(t.Context(), op.Replace{Key: []byte("large"), Pieces: 1}, client.Fresh)
 	if !errors.Is(err, client.ErrRefused) {
 		t.Errorf("with missing pieces: err = %v, want a refusal", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/server"
@@ -19,7 +20,7 @@ func (c *cluster) awaitSettings() {
 	placed, err := c.client.Map(c.Context())
 	c.must(err)
 	for range 100_000 {
-		nodes, err := c.client.Status(c.Context())
+		nodes, err := direct.Of(c.client).Status(c.Context())
 		c.must(err)
 		lags := func(r op.ReplicaStatus) bool {
 			return r.Group != 0 && (r.Rules.Epoch < placed.Epoch || r.Rules.Applying)
@@ -32,7 +33,7 @@ func (c *cluster) awaitSettings() {
 }
 
 func (c *cluster) configure(name, value string) {
-	c.must(c.client.SetConfig(c.Context(), name, value))
+	c.must(direct.Of(c.client).SetConfig(c.Context(), name, value))
 }
 
 // push appends elements of 1 KB.

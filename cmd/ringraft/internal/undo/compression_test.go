@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
@@ -20,7 +21,7 @@ func (c *cluster) pastOfNoise(keys, stored int) Past {
 		if stored > 0 {
 			rec.Stored = make([]byte, stored)
 		}
-		slot := c.client.SlotHash().SlotOf(rec.Key)
+		slot := direct.Of(c.client).SlotHash().SlotOf(rec.Key)
 		slots[slot] = append(slots[slot], rec)
 	}
 	return func(visit func(uint16, []op.Adopted) error) error {

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/alldatabases"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
@@ -94,7 +95,7 @@ func (c *cluster) expect(want, name string, args ...any) {
 
 func (c *cluster) ask(o op.Op) op.Result {
 	c.Helper()
-	res, err := c.client.Ask(c.Context(), o, client.Fresh)
+	res, err := direct.Of(c.client).Ask(c.Context(), o, client.Fresh)
 	c.must(err)
 	return res
 }
@@ -116,7 +117,7 @@ func (i instant) read(visit func(uint16, []op.Adopted) error) error {
 
 func (c *cluster) save() instant {
 	c.Helper()
-	saved, err := c.client.Save(c.Context())
+	saved, err := direct.Of(c.client).Save(c.Context())
 	c.must(err)
 	past := instant{at: saved.Time, groups: make([][]byte, len(saved.Groups))}
 	for i, g := range saved.Groups {

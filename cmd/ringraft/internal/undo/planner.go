@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
@@ -79,7 +80,7 @@ func (p *planner) finish() error {
 
 // readClock takes the slowest clock of the nodes, so that none that is ahead costs a key. The groups check each deadline again.
 func (p *planner) readClock(ctx context.Context) error {
-	nodes, err := p.plan.client.Status(ctx)
+	nodes, err := direct.Of(p.plan.client).Status(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the status of the cluster: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/placement"
@@ -25,7 +26,7 @@ const (
 func ask(ctx context.Context, c *client.Client, o op.Op) (op.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	return c.Ask(ctx, o, client.Fresh)
+	return direct.Of(c).Ask(ctx, o, client.Fresh)
 }
 
 // survey has the summaries of the live keys in a scope. It names them as the past does, and sorts them by the slots of these names.
@@ -93,9 +94,9 @@ func (s *survey) add(items []op.Item) {
 	defer s.mu.Unlock()
 	s.progress(len(items))
 	for len(items) > 0 {
-		slot := s.client.SlotHash().SlotOf(items[0].Key)
+		slot := direct.Of(s.client).SlotHash().SlotOf(items[0].Key)
 		n := 1
-		for n < len(items) && s.client.SlotHash().SlotOf(items[n].Key) == slot {
+		for n < len(items) && direct.Of(s.client).SlotHash().SlotOf(items[n].Key) == slot {
 			n++
 		}
 		page := op.Result{Items: items[:n]}

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
@@ -41,7 +41,7 @@ func (s *Server) beginSave() (<-chan error, error) {
 	outcome := make(chan error, 1)
 	s.Background(func(ctx context.Context) {
 		changes := s.countChanges(ctx)
-		err := s.Dump.Write(ctx, client.Within(s.Cluster, new(caller.Seen), access.System))
+		err := s.Dump.Write(ctx, direct.Within(s.Cluster, new(caller.Seen), access.System))
 		if err == nil {
 			s.saves.saved.Store(&changes)
 			s.saves.last.Store(max(s.Cluster.Now().Unix(), s.lastSaved().Unix()+1)) // programs wait for a change

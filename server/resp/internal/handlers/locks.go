@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
@@ -20,7 +21,7 @@ import (
 
 // locks returns a client of the cluster that shares what this connection has seen.
 func (c *Client) locks() *client.Client {
-	return client.Within(c.server.cfg.Cluster, c.session.Options.Seen, c.session.User())
+	return direct.Within(c.server.cfg.Cluster, c.session.Options.Seen, c.session.User())
 }
 
 // millisecondsOf returns a time of at least least ms.

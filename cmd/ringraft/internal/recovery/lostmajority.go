@@ -1,4 +1,4 @@
-package server
+package recovery
 
 import (
 	"context"
@@ -17,10 +17,10 @@ import (
 	"github.com/ringraft/ringraft/shard/storage"
 )
 
-// Recover lets a cluster that has lost the majority of its nodes go on from the data of one of them, which must not run.
+// recoverFrom lets a cluster that has lost the majority of its nodes go on from the data of one of them, which must not run.
 // Others are the nodes that are left beside it. It asks before it changes anything. If a node that it would give up answers, it
 // refuses: otherwise there could be two clusters.
-func Recover(node, data string, others []string, ask func(shard.Recovery) error) error {
+func recoverFrom(node, data string, others []string, ask func(shard.Recovery) error) error {
 	if _, err := os.Stat(data); err != nil {
 		return err
 	}
