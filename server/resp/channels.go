@@ -20,23 +20,35 @@ import (
 
 // The commands for channels, see package pubsub.
 
+// ofSubscriptions are the flags of the commands that begin or end subscriptions.
+const ofSubscriptions = command.PubSub | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.WhileSubscribed |
+	command.PassesSubscribes
+
 func channelCommands() []row {
-	list := []row{
-		{Spec: command.Spec{Name: "pubsub", Arity: -2, Flags: command.PubSub | command.Stale, Summary: "Describes channels and their subscribers."}, subcommands: []subcommand{
-			{"channels", -2, channelList(false)},
-			{"numpat", 2, patternCount},
-			{"numsub", -2, subscriberCounts(false)},
-			{"shardchannels", -2, channelList(true)},
-			{"shardnumsub", -2, subscriberCounts(true)},
-		}},
+	return []row{
+		{Name: "pubsub", Arity: -2, Summary: "Describes channels and their subscribers.",
+			Flags: command.PubSub | command.Stale, subcommands: []subcommand{
+				{Name: "channels", Arity: -2, Summary: "Lists the channels that have subscribers.", serve: channelList(false)},
+				{Name: "numpat", Arity: 2, Summary: "Counts the patterns that have subscribers.", serve: patternCount},
+				{Name: "numsub", Arity: -2, Summary: "Counts the subscribers of channels.", serve: subscriberCounts(false)},
+				{Name: "shardchannels", Arity: -2, Summary: "Lists the shard channels that have subscribers.", serve: channelList(true)},
+				{Name: "shardnumsub", Arity: -2, Summary: "Counts the subscribers of shard channels.", serve: subscriberCounts(true)},
+			}},
+		{Name: "subscribe", Arity: -2, Summary: "Subscribes to channels.",
+			Flags: ofSubscriptions, Shown: "-no_multi", Permits: maySubscribe(pubsub.ChannelTopic), serve: subscribe(pubsub.ChannelTopic)},
+		{Name: "unsubscribe", Arity: -1, Summary: "Ends subscriptions to channels.",
+			Flags: ofSubscriptions, Shown: "-no_multi", serve: unsubscribe(pubsub.ChannelTopic)},
+		{Name: "psubscribe", Arity: -2, Summary: "Subscribes to the channels that match patterns.",
+			Flags: ofSubscriptions, Shown: "-no_multi", Permits: maySubscribe(pubsub.PatternTopic), serve: subscribe(pubsub.PatternTopic)},
+		{Name: "punsubscribe", Arity: -1, Summary: "Ends subscriptions to patterns.",
+			Flags: ofSubscriptions, Shown: "-no_multi", serve: unsubscribe(pubsub.PatternTopic)},
+		{Name: "ssubscribe", Arity: -2, Summary: "Subscribes to shard channels.",
+			Flags: ofSubscriptions, ShardChannels: command.AllKeys, KeyFlags: "not_key", Shown: "-no_multi", Permits: maySubscribe(pubsub.ShardTopic),
+			serve: subscribe(pubsub.ShardTopic)},
+		{Name: "sunsubscribe", Arity: -1, Summary: "Ends subscriptions to shard channels.",
+			Flags: ofSubscriptions | command.AnySlot, ShardChannels: command.AllKeys, KeyFlags: "not_key", Shown: "-no_multi",
+			serve: unsubscribe(pubsub.ShardTopic)},
 	}
-	for kind, what := range [pubsub.TopicKinds]string{"channels", "channels that match patterns", "shard channels"} {
-		list = append(list,
-			row{Spec: command.Spec{Name: verbs[kind].subscribe, Arity: -2, Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.WhileSubscribed, Permits: maySubscribe(pubsub.TopicKind(kind)), Summary: "Listens for messages to " + what + "."}, serve: subscribe(pubsub.TopicKind(kind))},
-			row{Spec: command.Spec{Name: verbs[kind].unsubscribe, Arity: -1, Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.WhileSubscribed, Summary: "Stops listening for messages to " + what + "."}, serve: unsubscribe(pubsub.TopicKind(kind))},
-		)
-	}
-	return list
 }
 
 // maySubscribe returns the check of a user's rights.

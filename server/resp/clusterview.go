@@ -21,20 +21,24 @@ func inClusterMode(serve handler) handler {
 
 func clusterCommands() []subcommand {
 	all := []subcommand{
-		{"info", 2, clusterInfo},
-		{"myid", 2, func(c *conn, _ command.Request, r *wire.Reply) error {
+		{Name: "info", Arity: 2, Summary: "Sums up the state of the cluster.", Tips: "nondeterministic_output", serve: clusterInfo},
+		{Name: "myid", Arity: 2, Summary: "Shows the id of this node.", serve: func(c *conn, _ command.Request, r *wire.Reply) error {
 			r.Text(c.port.name().ID())
 			return nil
 		}},
-		{"myshardid", 2, clusterShardID},
-		{"nodes", 2, ofView((*topology.View).Nodes)},
-		{"slots", 2, ofView((*topology.View).Slots)},
-		{"shards", 2, clusterShards},
-		{"replicas", 3, clusterReplicas},
-		{"slaves", 3, clusterReplicas},
-		{"countkeysinslot", 3, ofHandlers(handlers.CountKeysInSlot)},
-		{"getkeysinslot", 4, ofHandlers(handlers.GetKeysInSlot)},
-		{"keyslot", 3, func(_ *conn, q command.Request, r *wire.Reply) error {
+		{Name: "myshardid", Arity: 2, Summary: "Shows the id of this node's shard.", Tips: "nondeterministic_output", serve: clusterShardID},
+		{Name: "nodes", Arity: 2, Summary: "Describes each node in a line of text.",
+			Tips: "nondeterministic_output", serve: ofView((*topology.View).Nodes)},
+		{Name: "slots", Arity: 2, Summary: "Lists the ranges of slots, with their nodes.",
+			Tips: "nondeterministic_output", serve: ofView((*topology.View).Slots)},
+		{Name: "shards", Arity: 2, Summary: "Lists the shards, with their slots and nodes.", Tips: "nondeterministic_output", serve: clusterShards},
+		{Name: "replicas", Arity: 3, ACL: "admin dangerous", Summary: "Describes the replicas of a master.",
+			Traits: command.ForTenants, Tips: "nondeterministic_output", serve: clusterReplicas},
+		{Name: "slaves", Arity: 3, ACL: "admin dangerous", Summary: "Is the old name of CLUSTER REPLICAS.",
+			Traits: command.ForTenants, Tips: "nondeterministic_output", serve: clusterReplicas},
+		{Name: "countkeysinslot", Arity: 3, Summary: "Counts the keys of a slot.", serve: ofHandlers(handlers.CountKeysInSlot)},
+		{Name: "getkeysinslot", Arity: 4, Summary: "Lists keys of a slot.", Tips: "nondeterministic_output", serve: ofHandlers(handlers.GetKeysInSlot)},
+		{Name: "keyslot", Arity: 3, Summary: "Computes the slot of a key.", serve: func(_ *conn, q command.Request, r *wire.Reply) error {
 			r.Integer(int64(keyslot.Of(q.Args[1])))
 			return nil
 		}},

@@ -2,9 +2,7 @@ package resp
 
 import (
 	"bytes"
-	"strings"
 
-	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/keyevents"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
 )
@@ -26,11 +24,6 @@ type heldReplies struct {
 }
 
 func (h *heldReplies) any() bool { return len(h.sends) > 0 }
-
-// joinsHeldReplies reports whether a command may run before the subscriptions in front of it are confirmed.
-func joinsHeldReplies(cmd *command.Spec) bool {
-	return cmd.Name == "ping" || strings.HasSuffix(cmd.Name, "subscribe")
-}
 
 func (c *conn) holdReply(size int, send func()) {
 	if !c.held.any() {

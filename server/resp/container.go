@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -10,11 +9,11 @@ import (
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
-// subcommand is a line in the table of a command with subcommands, for example CLIENT.
+// subcommand is a row in the table of a command with subcommands, for example CLIENT.
 type subcommand struct {
-	name  string
-	arity int // number of arguments, with both names
-	serve handler
+	command.Spec
+	barrier bool // whatever the class of its container is
+	serve   handler
 }
 
 // serveSubcommand serves a command whose first argument is the name of a subcommand.
@@ -29,13 +28,13 @@ func serveSubcommand(c *conn, q command.Request, r *wire.Reply) error {
 // subcommand returns what serves the subcommand of a query, or why there is none.
 func (container *row) subcommand(q command.Request) (handler, wire.Error) {
 	wanted := strings.ToLower(string(q.Args[0]))
-	i := slices.IndexFunc(container.subcommands, func(s subcommand) bool { return s.name == wanted })
+	i := q.SubcommandIndex()
 	switch {
 	case wanted == "help" && len(q.Args) == 1:
 		return listSubcommands, ""
 	case i < 0:
 		return nil, wire.Error("ERR unknown subcommand '" + wire.Excerpt(q.Args[0]) + "'. Try " + strings.ToUpper(q.Name) + " HELP.")
-	case !command.Fits(container.subcommands[i].arity, 1+len(q.Args)):
+	case !command.Fits(container.subcommands[i].Arity, 1+len(q.Args)):
 		return nil, wire.ErrArity(q.Name + "|" + wanted)
 	}
 	return container.subcommands[i].serve, ""
@@ -46,7 +45,7 @@ func listSubcommands(c *conn, q command.Request, r *wire.Reply) error {
 	r.Array(len(container.subcommands) + 1)
 	r.Simple(strings.ToUpper(q.Name) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
 	for _, s := range container.subcommands {
-		r.Simple(strings.ToUpper(s.name) + " (" + strconv.Itoa(s.arity) + ")")
+		r.Simple(strings.ToUpper(s.Name) + " (" + strconv.Itoa(s.Arity) + ")")
 	}
 	return nil
 }
@@ -58,7 +57,7 @@ func ofAdmin(serve admin.Handler) handler {
 
 func adminSubcommands(rows []admin.Subcommand) (list []subcommand) {
 	for _, sub := range rows {
-		list = append(list, subcommand{sub.Name, sub.Arity, ofAdmin(sub.Serve)})
+		list = append(list, subcommand{sub.Spec, sub.Barrier, ofAdmin(sub.Serve)})
 	}
 	return list
 }

@@ -112,7 +112,7 @@ func (c *conn) dispatch(args [][]byte) {
 		c.refuseUnknown(args)
 		return
 	}
-	if c.held.any() && !joinsHeldReplies(cmd) {
+	if c.held.any() && !cmd.Has(command.PassesSubscribes) {
 		c.releaseReplies()
 	}
 	q, accepted := c.accept(cmd, args, &arrival{screens: c.screensKeys()})
@@ -225,7 +225,7 @@ func (c *conn) admitCommand(q command.Request) error {
 }
 
 func runsWhileLoading(q command.Request, why error) bool {
-	return q.Has(command.Loading) && (q.Name == "quit" || !errors.Is(why, startup.ErrUsersPending))
+	return q.Has(command.Loading) && (q.Has(command.NeedsNoUsers) || !errors.Is(why, startup.ErrUsersPending))
 }
 
 // asLoading returns LOADING in place of an outage, if the node has not started.

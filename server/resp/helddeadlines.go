@@ -18,7 +18,7 @@ func (c *conn) screensKeys() bool {
 
 // refuseOverdue refuses a command whose key only a stalled move keeps alive. DEL and UNLINK may remove such a key.
 func (c *conn) refuseOverdue(q command.Request) error {
-	if q.Name == "del" || q.Name == "unlink" {
+	if q.Has(command.Deletes) {
 		return nil
 	}
 	c.pipeline.Flush()

@@ -216,5 +216,5 @@ func (l *lender) dispatchNext(at *arrival) (found, simple bool) {
 
 // isSimple reports whether the command is usually one short operation.
 func (r *row) isSimple() bool {
-	return r.class == pipeline.Data && r.Op != nil && r.barriers == nil && r.Has(command.Write|command.Fast)
+	return r.class == pipeline.Data && r.Op != nil && r.Has(command.Write|command.Fast)
 }

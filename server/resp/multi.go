@@ -18,11 +18,17 @@ const errNotInMulti = wire.Error("ERR Command not allowed inside a transaction")
 
 func multiCommands() []row {
 	return []row{
-		{Spec: command.Spec{Name: "multi", Arity: 1, Flags: ofConnection | command.NotQueued, Summary: "Starts a transaction."}, class: pipeline.Local, serve: beginMulti},
-		{Spec: command.Spec{Name: "exec", Arity: 1, Flags: command.NoScript | command.Loading | command.Stale | command.NotQueued | command.RunsQueue, Summary: "Executes all commands in a transaction."}, class: pipeline.Data},
-		{Spec: command.Spec{Name: "discard", Arity: 1, Flags: ofConnection | command.NotQueued, Summary: "Discards a transaction."}, class: pipeline.Local, serve: discard},
-		{Spec: command.Spec{Name: "watch", Arity: -2, Flags: ofConnection | command.NotQueued | command.ReadsKeys, Keys: command.AllKeys, Use: command.NoUse, Summary: "Monitors changes to keys to determine the execution of a transaction."}, class: pipeline.Local, serve: watch},
-		{Spec: command.Spec{Name: "unwatch", Arity: 1, Flags: ofConnection, Summary: "Forgets about watched keys of a transaction."}, class: pipeline.Local, serve: unwatch},
+		{Name: "multi", Arity: 1, ACL: "transaction", Summary: "Queues the following commands until EXEC.",
+			Flags: ofConnection | command.NotQueued, Shown: "+allow_busy", class: pipeline.Local, serve: beginMulti},
+		{Name: "exec", Arity: 1, ACL: "transaction", Summary: "Runs the commands that were queued after MULTI, at one instant.",
+			Flags: command.NoScript | command.Loading | command.Stale | command.NotQueued | command.RunsQueue, class: pipeline.Data},
+		{Name: "discard", Arity: 1, ACL: "transaction", Summary: "Drops the commands that were queued after MULTI.",
+			Flags: ofConnection | command.NotQueued, Shown: "+allow_busy", class: pipeline.Local, serve: discard},
+		{Name: "watch", Arity: -2, ACL: "transaction", Summary: "Lets the next EXEC fail if one of these keys changes.",
+			Flags: ofConnection | command.NotQueued | command.ReadsKeys | command.Watches, Keys: command.AllKeys, KeyFlags: "RO", Use: command.NoUse,
+			Shown: "+allow_busy", class: pipeline.Local, serve: watch},
+		{Name: "unwatch", Arity: 1, ACL: "transaction", Summary: "Ends WATCH for all keys.",
+			Flags: ofConnection, Shown: "+allow_busy", class: pipeline.Local, serve: unwatch},
 	}
 }
 
@@ -59,7 +65,7 @@ func watch(c *conn, q command.Request, r *wire.Reply) error {
 
 // noteRefusedWatch lets EXEC fail if a limit of the user keeps a WATCH from running.
 func noteRefusedWatch(c *conn, q command.Request) {
-	if q.Name == "watch" && !c.session.InMulti() {
+	if q.Has(command.Watches) && !c.session.InMulti() {
 		q.Enter()
 		c.session.AddWatched(q.Args)
 	}
@@ -100,7 +106,7 @@ func (r *row) checkQueued(q command.Request) error {
 		return r.serve(nil, q, nil)
 	case r.subcommands == nil || len(q.Args) == 0:
 		return nil
-	case q.FullName() == "client|pause": // it would wait for the commit that it is a part of
+	case q.Is(command.StartsPause):
 		return errNotInMulti
 	}
 	if _, why := r.subcommand(q); why != "" {
@@ -122,7 +128,7 @@ func (c *conn) execTransaction(q command.Request) {
 		return
 	}
 	q.DB = c.session.DB()
-	t.Lasting = slices.ContainsFunc(t.Commands, command.Request.Administers)
+	t.Lasting = slices.ContainsFunc(t.Commands, isLasting)
 	class := pipeline.Data
 	if t.DB != q.DB || slices.ContainsFunc(t.Commands, needsSession) { // the next command must not be read before it has run
 		class = pipeline.Barrier
@@ -141,7 +147,7 @@ func checkTransaction(t *session.Transaction, s *session.Session) error {
 	}
 	mayRunAgain := t.Watches() || slices.ContainsFunc(t.Commands, usesKeys) || slices.ContainsFunc(t.Commands, flushes)
 	for _, q := range t.Commands {
-		if mayRunAgain && q.Administers() {
+		if mayRunAgain && isLasting(q) {
 			return command.Discarded("'" + q.FullName() + "' cannot be undone; send it outside of the transaction")
 		}
 		if why := q.Forbidden(s.User()); why != "" { // the rules have changed since it was queued
@@ -156,12 +162,12 @@ func checkTransaction(t *session.Transaction, s *session.Session) error {
 
 func usesKeys(q command.Request) bool { return q.Op != nil || q.Run != nil }
 
+func isLasting(q command.Request) bool { return q.Is(command.Lasting) }
+
 func flushes(q command.Request) bool { return q.Has(command.Flushes) }
 
 // needsSession reports whether a queued command may read or change the state of its connection.
-func needsSession(q command.Request) bool {
-	return !usesKeys(q) && q.Name != "ping" && q.Name != "echo" && q.Name != "time"
-}
+func needsSession(q command.Request) bool { return !usesKeys(q) && !q.Has(command.Stateless) }
 
 // tracksTooLate reports whether a transaction turns on the tracking of keys, and then reads. Those reads would not be tracked.
 func tracksTooLate(commands []command.Request) bool {
@@ -169,7 +175,7 @@ func tracksTooLate(commands []command.Request) bool {
 		has := func(word string) bool {
 			return slices.ContainsFunc(q.Args, func(arg []byte) bool { return strings.EqualFold(string(arg), word) })
 		}
-		return q.FullName() == "client|tracking" && has("on") && !has("bcast")
+		return q.Is(command.SetsTracking) && has("on") && !has("bcast")
 	})
 	return on >= 0 && slices.ContainsFunc(commands[on:], func(q command.Request) bool { return q.Has(command.ReadOnly | command.Script) })
 }

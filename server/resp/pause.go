@@ -15,7 +15,12 @@ import (
 // CLIENT PAUSE and UNPAUSE. Package pause reaches all nodes, and package pipeline decides which commands wait.
 
 func pauseCommands() []subcommand {
-	return []subcommand{{"pause", -3, forAdmins(clientPause)}, {"unpause", 2, forAdmins(clientUnpause)}}
+	return []subcommand{
+		{Name: "pause", Arity: -3, ACL: "admin dangerous", Summary: "Holds back writes, or all commands, at all nodes.",
+			Traits: command.StartsPause, barrier: true, serve: forAdmins(clientPause)},
+		{Name: "unpause", Arity: 2, ACL: "admin dangerous", Summary: "Ends CLIENT PAUSE.",
+			Traits: command.EndsPause, barrier: true, serve: forAdmins(clientUnpause)},
+	}
 }
 
 func (s *Server) connectPauses() {

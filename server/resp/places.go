@@ -60,7 +60,7 @@ func (c *conn) claimPlace(q command.Request) error {
 	if err == nil && !c.place.fits(c.session.User()) {
 		err = errMaxClients
 	}
-	if err == nil || q.Name == "auth" || q.Name == "hello" {
+	if err == nil || q.Has(command.LogsIn) {
 		return nil
 	}
 	c.losePlace()

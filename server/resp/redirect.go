@@ -49,7 +49,8 @@ func (r *router) route(q command.Request, more bool) error {
 	if err != nil || slot == command.NoSlot || slot == r.watched || slot == r.queued {
 		return err
 	}
-	if q.Name == "ssubscribe" && !r.port.keepsSubscriptionsOf(r.session) && !(pipelined && r.failsOnRedirectedPipelines()) {
+	subscribes := q.HasShardChannels() && q.Has(command.WhileSubscribed)
+	if subscribes && !r.port.keepsSubscriptionsOf(r.session) && !(pipelined && r.failsOnRedirectedPipelines()) {
 		return view.RedirectSubscriber(slot)
 	}
 	if view.Serves(slot/topology.PerSlot, false) || pipelined && r.failsOnRedirectedPipelines() {
@@ -72,7 +73,7 @@ func (r *router) noteAccepted(q command.Request, slot uint16) {
 	switch {
 	case r.session.InMulti():
 		r.queued = slot
-	case q.Name == "watch":
+	case q.Has(command.Watches):
 		r.watched = slot
 	}
 }

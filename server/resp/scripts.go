@@ -10,12 +10,17 @@ import (
 
 func scriptCommands() []row {
 	return []row{
-		{Spec: command.Spec{Name: "script", Arity: -2, Flags: command.NoScript | command.ForScripts, Summary: "Keeps Lua scripts."}, class: pipeline.Local, barriers: []string{"exists", "flush"}, subcommands: []subcommand{
-			{"exists", -3, scriptExists},
-			{"flush", -2, scriptFlush},
-			{"kill", 2, scriptKill},
-			{"load", 3, scriptLoad},
-		}},
+		{Name: "script", Arity: -2, Summary: "Manages the cache of Lua scripts.",
+			Flags: command.NoScript | command.ForScripts, class: pipeline.Local, subcommands: []subcommand{
+				{Name: "exists", Arity: -3, Summary: "Checks which scripts are cached.",
+					Tips: "request_policy:all_shards response_policy:agg_logical_and", barrier: true, serve: scriptExists},
+				{Name: "flush", Arity: -2, Summary: "Empties the cache of scripts.",
+					Traits: command.SharesState, Tips: "request_policy:all_nodes response_policy:all_succeeded", barrier: true, serve: scriptFlush},
+				{Name: "kill", Arity: 2, Summary: "Stops a script that holds a prefix lock.",
+					Tips: "request_policy:all_shards response_policy:one_succeeded", Shown: "+allow_busy", serve: scriptKill},
+				{Name: "load", Arity: 3, Summary: "Compiles and caches a script, and replies with its SHA-1.",
+					Tips: "request_policy:all_nodes response_policy:all_succeeded", Shown: "+stale", serve: scriptLoad},
+			}},
 	}
 }
 
@@ -61,16 +66,29 @@ func scriptLoad(c *conn, q command.Request, r *wire.Reply) error {
 
 func functionCommands() []row {
 	return []row{
-		{Spec: command.Spec{Name: "function", Arity: -2, Flags: command.NoScript | command.ForScripts, Summary: "Keeps libraries of functions."}, subcommands: []subcommand{
-			{"load", -3, forAdmins(ofFunctions((*functions.Store).Load))},
-			{"delete", 3, forAdmins(ofFunctions((*functions.Store).Delete))},
-			{"flush", -2, forAdmins(ofFunctions((*functions.Store).Flush))},
-			{"restore", -3, forAdmins(ofFunctions((*functions.Store).Restore))},
-			{"dump", 2, ofFunctions((*functions.Store).Dump)},
-			{"list", -2, ofFunctions((*functions.Store).List)},
-			{"stats", 2, ofFunctions((*functions.Store).Stats)},
-			{"kill", 2, scriptKill},
-		}},
+		{Name: "function", Arity: -2, Summary: "Manages the libraries of functions.",
+			Flags: command.NoScript | command.ForScripts, subcommands: []subcommand{
+				{Name: "load", Arity: -3, ACL: "write", Summary: "Compiles a library, and stores it in the cluster.",
+					Traits: command.Lasting | command.SharesState, Tips: "request_policy:all_shards response_policy:all_succeeded", Shown: "+denyoom",
+					serve: forAdmins(ofFunctions((*functions.Store).Load))},
+				{Name: "delete", Arity: 3, ACL: "write", Summary: "Removes one library.",
+					Traits: command.Lasting | command.SharesState, Tips: "request_policy:all_shards response_policy:all_succeeded",
+					serve: forAdmins(ofFunctions((*functions.Store).Delete))},
+				{Name: "flush", Arity: -2, ACL: "write", Summary: "Removes all libraries.",
+					Traits: command.Lasting | command.SharesState, Tips: "request_policy:all_shards response_policy:all_succeeded",
+					serve: forAdmins(ofFunctions((*functions.Store).Flush))},
+				{Name: "restore", Arity: -3, ACL: "write", Summary: "Stores the libraries from FUNCTION DUMP.",
+					Traits: command.Lasting | command.SharesState, Tips: "request_policy:all_shards response_policy:all_succeeded", Shown: "+denyoom",
+					serve: forAdmins(ofFunctions((*functions.Store).Restore))},
+				{Name: "dump", Arity: 2, Summary: "Encodes all libraries for FUNCTION RESTORE.", serve: ofFunctions((*functions.Store).Dump)},
+				{Name: "list", Arity: -2, Summary: "Describes the libraries and their functions.",
+					Tips: "nondeterministic_output_order", serve: ofFunctions((*functions.Store).List)},
+				{Name: "stats", Arity: 2, Summary: "Counts the libraries and functions.",
+					Tips: "nondeterministic_output request_policy:all_shards response_policy:special", Shown: "+allow_busy",
+					serve: ofFunctions((*functions.Store).Stats)},
+				{Name: "kill", Arity: 2, Summary: "Is SCRIPT KILL.",
+					Tips: "request_policy:all_shards response_policy:one_succeeded", Shown: "+allow_busy", serve: scriptKill},
+			}},
 	}
 }
 

@@ -23,10 +23,11 @@ import (
 const errNoReplicas = wire.Error("ERR Ringraft feeds no Redis replicas. Use redis-cli --rdb (6.2 or later) for a dump, or ringraft migrate back")
 
 func syncCommands() []row {
-	const flags = command.Admin | command.NoScript | command.NoMulti
 	return []row{
-		{Spec: command.Spec{Name: "replconf", Arity: -1, Flags: flags, Summary: "Prepares SYNC for redis-cli --rdb."}, serve: replConf},
-		{Spec: command.Spec{Name: "sync", Arity: 1, Flags: flags, Summary: "Sends a dump to redis-cli --rdb."}, serve: sendDump},
+		{Name: "replconf", Arity: -1, Summary: "Prepares SYNC for redis-cli --rdb.",
+			Flags: command.Admin | command.NoScript | command.NoMulti, Shown: "+allow_busy +stale -no_multi", serve: replConf},
+		{Name: "sync", Arity: 1, Summary: "Sends a dump to redis-cli --rdb.",
+			Flags: command.Admin | command.NoScript | command.NoMulti, Shown: "+no_async_loading", serve: sendDump},
 	}
 }
 
@@ -104,7 +105,7 @@ func Commands() (names []string) {
 			names = append(names, r.Name)
 		}
 		for _, sub := range r.subcommands {
-			names = append(names, r.Name+"|"+sub.name)
+			names = append(names, r.Name+"|"+sub.Name)
 		}
 	}
 	return names

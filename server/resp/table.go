@@ -17,8 +17,9 @@ type row struct {
 	class       pipeline.Class // the rows of package command are Data, and others a Barrier unless they say otherwise
 	serve       handler        // nil if Op and Run are enough
 	subcommands []subcommand   // of a container, such as CLIENT. Unless serve is set, it calls them
-	barriers    []string       // the subcommands that are barriers, whatever the class is
-	unsupported bool           // serve only says so
+	// serveRemote runs the command in a job that another node has forwarded. Without it, a command that needs serve sends the job back.
+	serveRemote func(s *Server, q command.Request, r *wire.Reply) error
+	unsupported bool // serve only says so
 }
 
 // handler runs a command that needs the connection, and writes its reply.
@@ -32,19 +33,29 @@ func failWith(why error) handler {
 // ofConnection are the flags of commands that only concern their connection.
 const ofConnection = command.NoScript | command.Loading | command.Stale | command.Fast
 
+// handlerRows returns the rows of this package. One with only a name adds its handler to a row of package command.
+func handlerRows() []row {
+	return slices.Concat(keyCommands(), blockingCommands(), lockCommands(), channelCommands(), multiCommands(), syncCommands(),
+		scriptCommands(), functionCommands(), connectionCommands(), serverCommands())
+}
+
 // commandTable returns all commands, sorted by name.
 func commandTable() []*row {
 	byName := map[string]*row{}
 	for _, spec := range command.Table() {
-		byName[spec.Name] = &row{Spec: spec, class: pipeline.Data}
+		r := &row{Spec: spec, class: pipeline.Data}
+		for _, sub := range spec.Subcommands { // their operation does all, but they explain what is wrong
+			r.subcommands = append(r.subcommands, subcommand{Spec: sub})
+			r.serve = serveSubcommand
+		}
+		byName[spec.Name] = r
 	}
-	for _, r := range slices.Concat(keyCommands(), popCommands(), streamCommands(), lockCommands(), channelCommands(), multiCommands(),
-		syncCommands(), scriptCommands(), functionCommands(), connectionCommands(), serverCommands()) {
+	for _, r := range handlerRows() {
 		if known := byName[r.Name]; known != nil {
 			r.Spec = known.Spec
 		}
 		for _, sub := range r.subcommands {
-			r.Subcommands = append(r.Subcommands, command.Subcommand{Name: sub.name, Arity: sub.arity})
+			r.Subcommands = append(r.Subcommands, sub.Spec)
 		}
 		if r.subcommands != nil && r.serve == nil {
 			r.serve = serveSubcommand
@@ -65,10 +76,11 @@ func catalogOf(table []*row) *command.Catalog {
 func (s *Server) rowOf(q command.Request) *row { return s.table[q.ID] }
 
 func (r *row) classOf(q command.Request) pipeline.Class {
-	for _, sub := range r.barriers {
-		if strings.EqualFold(sub, wire.Excerpt(q.Args[0])) {
-			return pipeline.Barrier
-		}
+	if r.subcommands == nil {
+		return r.class
+	}
+	if i := q.SubcommandIndex(); i >= 0 && r.subcommands[i].barrier {
+		return pipeline.Barrier
 	}
 	return r.class
 }

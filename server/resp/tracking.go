@@ -17,10 +17,11 @@ import (
 
 func trackingCommands() []subcommand {
 	return []subcommand{
-		{"tracking", -3, clientTracking},
-		{"caching", 3, clientCaching},
-		{"getredir", 2, clientRedirection},
-		{"trackinginfo", 2, clientTrackingInfo},
+		{Name: "tracking", Arity: -3, Summary: "Turns on or off the invalidations for a client's cache.",
+			Traits: command.SetsTracking, barrier: true, serve: clientTracking},
+		{Name: "caching", Arity: 3, Summary: "Says whether the reads of the next command are tracked.", serve: clientCaching},
+		{Name: "getredir", Arity: 2, Summary: "Shows which connection gets this one's invalidations.", serve: clientRedirection},
+		{Name: "trackinginfo", Arity: 2, Summary: "Shows the options of CLIENT TRACKING.", serve: clientTrackingInfo},
 	}
 }
 

@@ -47,7 +47,7 @@ func refusalOf(q command.Request, u *access.User) string {
 		return string(wire.NoPermission(access.Script))
 	case q.Has(command.Scans) && !u.May(access.Scan):
 		return string(wire.NoPermission(access.Scan))
-	case q.Administers() && !u.MayAll():
+	case q.Is(command.Lasting) && !u.MayAll():
 		return string(wire.NoPermission(access.Admin))
 	}
 	lacks := "User " + u.Name() + " has no permissions to access the '"

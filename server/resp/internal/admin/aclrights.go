@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/server/resp/internal/command"
 )
 
 // This file turns an account into rules, and the rules back into an account. An account that no word has changed keeps its rights.
@@ -95,8 +96,9 @@ func (r *aclRules) rights() access.Rights {
 	if !slices.Contains(rights.Grants, everything) || rights.LimitsDatabases() {
 		return rights
 	}
-	for _, name := range []string{"acl|setuser", "acl|getuser", "acl|deluser", "acl|list", "acl|users", "acl|load", "acl|dryrun", "config|set"} {
-		if r.server.Catalog.RequestFor(name).AllowedBy(r.Commands) {
+	for _, name := range r.server.Catalog.FullNames() {
+		q := r.server.Catalog.RequestFor(name)
+		if q.Is(command.GrantsAdmin) && q.AllowedBy(r.Commands) {
 			rights.May |= access.Admin
 		}
 	}

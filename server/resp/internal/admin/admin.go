@@ -146,9 +146,9 @@ type Handler func(c *Client, q command.Request, r *wire.Reply) error
 
 // Subcommand is a row in the table of a container, such as CLIENT.
 type Subcommand struct {
-	Name  string
-	Arity int // the number of arguments, with both names
-	Serve Handler
+	command.Spec
+	Barrier bool // whatever the class of its container is, see pipeline.Barrier
+	Serve   Handler
 }
 
 // UserName returns the name of the connection's user, as Redis has it.

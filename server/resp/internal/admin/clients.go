@@ -24,18 +24,24 @@ import (
 // ClientCommands returns the subcommands of CLIENT, without those of tracking and pauses.
 func ClientCommands() []Subcommand {
 	return []Subcommand{
-		{"id", 2, clientID},
-		{"getname", 2, clientName},
-		{"setname", 3, clientSetName},
-		{"setinfo", 4, clientSetInfo},
-		{"capa", -3, clientCapabilities},
-		{"info", 2, clientInfo},
-		{"list", -2, forAdmins(clientList)},
-		{"kill", -3, forAdmins(clientKill)},
-		{"reply", 3, clientReply},
-		{"unblock", -3, forAdmins(clientUnblock)},
-		{"no-evict", 3, clientSwitch},
-		{"no-touch", 3, clientNoTouch},
+		{Name: "id", Arity: 2, Summary: "Shows the number of this connection.", Serve: clientID},
+		{Name: "getname", Arity: 2, Summary: "Shows the name of this connection.", Serve: clientName},
+		{Name: "setname", Arity: 3, Summary: "Gives this connection a name.",
+			Tips: "request_policy:all_nodes response_policy:all_succeeded", Serve: clientSetName},
+		{Name: "setinfo", Arity: 4, Summary: "Notes the name or version of the client's library.",
+			Tips: "request_policy:all_nodes response_policy:all_succeeded", Serve: clientSetInfo},
+		{Name: "capa", Arity: -3, Summary: "Accepts the capabilities that a client announces.", Serve: clientCapabilities},
+		{Name: "info", Arity: 2, Summary: "Describes this connection.", Tips: "nondeterministic_output", Serve: clientInfo},
+		{Name: "list", Arity: -2, ACL: "admin dangerous", Summary: "Describes the connections to this node.",
+			Traits: command.ForTenants, Tips: "nondeterministic_output", Barrier: true, Serve: forAdmins(clientList)},
+		{Name: "kill", Arity: -3, ACL: "admin dangerous", Summary: "Closes the connections that match.",
+			Traits: command.ForTenants, Barrier: true, Serve: forAdmins(clientKill)},
+		{Name: "reply", Arity: 3, Summary: "Turns the replies to this connection on or off.", Serve: clientReply},
+		{Name: "unblock", Arity: -3, ACL: "admin dangerous", Summary: "Ends the wait of a blocked connection.",
+			Traits: command.ForTenants, Barrier: true, Serve: forAdmins(clientUnblock)},
+		{Name: "no-evict", Arity: 3, ACL: "admin dangerous", Summary: "Accepts ON or OFF, and changes nothing.",
+			Traits: command.ForTenants, Serve: clientSwitch},
+		{Name: "no-touch", Arity: 3, Summary: "Says whether this connection's reads count for eviction.", Barrier: true, Serve: clientNoTouch},
 	}
 }
 

@@ -29,15 +29,15 @@ func (c *Client) describeCommand(asked command.Request, r *wire.Reply) {
 // CommandCommands returns the subcommands of COMMAND.
 func CommandCommands() []Subcommand {
 	return []Subcommand{
-		{"count", 2, func(c *Client, _ command.Request, r *wire.Reply) error {
+		{Name: "count", Arity: 2, Summary: "Counts the commands.", Serve: func(c *Client, _ command.Request, r *wire.Reply) error {
 			r.Integer(int64(len(c.Server.Catalog.Sorted)))
 			return nil
 		}},
-		{"list", -2, commandList},
-		{"info", -2, commandDescribe},
-		{"docs", -2, commandDocs},
-		{"getkeys", -3, commandGetKeys},
-		{"getkeysandflags", -3, commandGetKeysAndFlags},
+		{Name: "list", Arity: -2, Summary: "Lists the names of commands.", Tips: "nondeterministic_output_order", Serve: commandList},
+		{Name: "info", Arity: -2, Summary: "Shows the arity, flags and keys of commands.", Tips: "nondeterministic_output_order", Serve: commandDescribe},
+		{Name: "docs", Arity: -2, Summary: "Shows the summaries of commands.", Tips: "nondeterministic_output_order", Serve: commandDocs},
+		{Name: "getkeys", Arity: -3, Summary: "Finds the keys among the arguments of a command.", Serve: commandGetKeys},
+		{Name: "getkeysandflags", Arity: -3, Summary: "Is COMMAND GETKEYS, with how each key is used.", Serve: commandGetKeysAndFlags},
 	}
 }
 

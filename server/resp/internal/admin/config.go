@@ -19,14 +19,17 @@ import (
 // ConfigCommands returns the subcommands of CONFIG.
 func ConfigCommands() []Subcommand {
 	return []Subcommand{
-		{"get", -3, configGet},
-		{"set", -4, configSet},
-		{"rewrite", 2, configRewrite},
-		{"resetstat", 2, func(c *Client, _ command.Request, r *wire.Reply) error {
-			c.Server.resetStats()
-			r.OK()
-			return nil
-		}},
+		{Name: "get", Arity: -3, Summary: "Shows the parameters that match patterns.", Traits: command.ForTenants, Serve: configGet},
+		{Name: "set", Arity: -4, Summary: "Changes parameters.",
+			Traits: command.Lasting | command.GrantsAdmin, Tips: "request_policy:all_nodes response_policy:all_succeeded", Serve: configSet},
+		{Name: "rewrite", Arity: 2, Summary: "Writes the changed parameters to redis.conf.",
+			Tips: "request_policy:all_nodes response_policy:all_succeeded", Serve: configRewrite},
+		{Name: "resetstat", Arity: 2, Summary: "Sets this node's counters to zero.",
+			Tips: "request_policy:all_nodes response_policy:all_succeeded", Serve: func(c *Client, _ command.Request, r *wire.Reply) error {
+				c.Server.resetStats()
+				r.OK()
+				return nil
+			}},
 	}
 }
 

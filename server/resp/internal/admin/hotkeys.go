@@ -113,24 +113,27 @@ func (t *traffic) counts(key []byte) bool {
 // HotKeysCommands returns the subcommands of HOTKEYS.
 func HotKeysCommands() []Subcommand {
 	return []Subcommand{
-		{"start", -2, hotKeysStart},
-		{"get", 2, hotKeysGet},
-		{"stop", 2, func(c *Client, _ command.Request, r *wire.Reply) error {
-			if t := c.Server.traffic.Load(); t != nil && t.stop() {
+		{Name: "start", Arity: -2, Summary: "Begins a search.", Tips: "request_policy:special", Shown: "-stale", Serve: hotKeysStart},
+		{Name: "get", Arity: 2, Summary: "Shows the keys that were found.",
+			Tips: "nondeterministic_output request_policy:special response_policy:special", Shown: "-stale", Serve: hotKeysGet},
+		{Name: "stop", Arity: 2, Summary: "Ends the search, and keeps its results.",
+			Tips: "request_policy:special", Shown: "-stale", Serve: func(c *Client, _ command.Request, r *wire.Reply) error {
+				if t := c.Server.traffic.Load(); t != nil && t.stop() {
+					r.OK()
+				} else {
+					r.Null()
+				}
+				return nil
+			}},
+		{Name: "reset", Arity: 2, Summary: "Drops the results of a search that has ended.",
+			Tips: "request_policy:special", Shown: "-stale", Serve: func(c *Client, _ command.Request, r *wire.Reply) error {
+				if c.Server.traffic.Load().runs() {
+					return wire.Error("ERR hotkey tracking session in progress, stop tracking first")
+				}
+				c.Server.traffic.Store(nil)
 				r.OK()
-			} else {
-				r.Null()
-			}
-			return nil
-		}},
-		{"reset", 2, func(c *Client, _ command.Request, r *wire.Reply) error {
-			if c.Server.traffic.Load().runs() {
-				return wire.Error("ERR hotkey tracking session in progress, stop tracking first")
-			}
-			c.Server.traffic.Store(nil)
-			r.OK()
-			return nil
-		}},
+				return nil
+			}},
 	}
 }
 

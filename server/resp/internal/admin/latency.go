@@ -13,14 +13,20 @@ import (
 func LatencyCommands() []Subcommand {
 	nothing := func(_ *Client, _ command.Request, r *wire.Reply) error { r.Array(0); return nil }
 	return []Subcommand{
-		{"histogram", -2, latencyHistogram},
-		{"latest", 2, nothing},
-		{"history", 3, nothing},
-		{"reset", -2, func(_ *Client, _ command.Request, r *wire.Reply) error { r.Integer(0); return nil }},
-		{"doctor", 2, func(_ *Client, _ command.Request, r *wire.Reply) error {
-			r.Verbatim("Nothing is recorded.")
-			return nil
-		}},
+		{Name: "histogram", Arity: -2, Summary: "Shows how the durations of commands are spread.",
+			Tips: "nondeterministic_output request_policy:all_nodes response_policy:special", Serve: latencyHistogram},
+		{Name: "latest", Arity: 2, Summary: "Is always empty, since no events are recorded.",
+			Tips: "nondeterministic_output request_policy:all_nodes response_policy:special", Serve: nothing},
+		{Name: "history", Arity: 3, Summary: "Is always empty, since no events are recorded.",
+			Tips: "nondeterministic_output request_policy:all_nodes response_policy:special", Serve: nothing},
+		{Name: "reset", Arity: -2, Summary: "Does nothing, since no events are recorded.",
+			Tips:  "request_policy:all_nodes response_policy:agg_sum",
+			Serve: func(_ *Client, _ command.Request, r *wire.Reply) error { r.Integer(0); return nil }},
+		{Name: "doctor", Arity: 2, Summary: "Says that no events are recorded.",
+			Tips: "nondeterministic_output request_policy:all_nodes response_policy:special", Serve: func(_ *Client, _ command.Request, r *wire.Reply) error {
+				r.Verbatim("Nothing is recorded.")
+				return nil
+			}},
 	}
 }
 

@@ -76,7 +76,7 @@ func (c *Client) logInAsDefault(ctx context.Context) error {
 
 // redactedArgs returns the arguments of a command without the secrets of CONFIG SET, even if that is malformed or refused.
 func redactedArgs(q *command.Request) [][]byte {
-	if q.Name != "config" {
+	if !q.Has(command.HasSecretSettings) {
 		return q.Args
 	}
 	args := slices.Clone(q.Args)

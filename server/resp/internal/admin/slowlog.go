@@ -29,16 +29,18 @@ func (c *Client) noteSlow(q *command.Request, queued []command.Request, took, lo
 // SlowLogCommands returns the subcommands of SLOWLOG.
 func SlowLogCommands() []Subcommand {
 	return []Subcommand{
-		{"get", -2, slowLogGet},
-		{"len", 2, func(c *Client, _ command.Request, r *wire.Reply) error {
-			r.Integer(int64(c.Server.Requests.Len()))
-			return nil
-		}},
-		{"reset", 2, func(c *Client, _ command.Request, r *wire.Reply) error {
-			c.Server.Requests.Reset()
-			r.OK()
-			return nil
-		}},
+		{Name: "get", Arity: -2, Summary: "Shows the newest entries.", Tips: "request_policy:all_nodes nondeterministic_output", Serve: slowLogGet},
+		{Name: "len", Arity: 2, Summary: "Counts the entries.",
+			Tips: "request_policy:all_nodes response_policy:agg_sum nondeterministic_output", Serve: func(c *Client, _ command.Request, r *wire.Reply) error {
+				r.Integer(int64(c.Server.Requests.Len()))
+				return nil
+			}},
+		{Name: "reset", Arity: 2, Summary: "Drops all entries.",
+			Tips: "request_policy:all_nodes response_policy:all_succeeded", Serve: func(c *Client, _ command.Request, r *wire.Reply) error {
+				c.Server.Requests.Reset()
+				r.OK()
+				return nil
+			}},
 	}
 }
 

@@ -14,17 +14,29 @@ import (
 // Commands on the bits of strings, and HyperLogLogs.
 
 func bitmapCommands() []Spec {
-	return withElements(collection.Text, []Spec{
-		{Name: "bitfield", Event: "setbit"},
-		{Name: "bitcount", Flags: Searches, check: checkBitCount},
-		{Name: "bitpos", Flags: Searches, check: checkBitPos},
-		{Name: "pfadd", Category: "hyperloglog"},
-		{Name: "pfcount", Category: "hyperloglog", Arity: -2, Keys: AllKeys, Op: opCountDistinct, Run: runCountDistinct},
-		{Name: "setbit", Arity: 4, Flags: Write | DenyOOM, Keys: OneKey, Op: opSetBit, Summary: "Sets or clears the bit at an offset of the string value."},
-		{Name: "getbit", Arity: 3, Flags: ReadOnly | Fast, Keys: OneKey, Op: opGetBit, Summary: "Returns a bit at an offset of the string value."},
-		{Name: "bitop", Arity: -4, Flags: Write | DenyOOM, Keys: KeyRange{2, -1, 1}, Run: runBitOp, Summary: "Stores what a bitwise operation makes of strings."},
-		{Name: "pfmerge", Category: "hyperloglog", Arity: -2, Flags: Write | DenyOOM, Keys: AllKeys, Run: runMergeSketches, Summary: "Merges HyperLogLogs into the first one."},
-	})
+	return []Spec{
+		{Name: "bitcount", Arity: -2, ACL: "bitmap", Summary: "Counts the ones in a string, or in a range of it.",
+			Flags: ReadOnly | Searches, Keys: OneKey, KeyFlags: "RO access", Op: opElements, check: checkBitCount},
+		{Name: "bitfield", Arity: -2, ACL: "bitmap", Summary: "Reads and changes integers that are packed into a string.",
+			Flags: Write | DenyOOM, Keys: OneKey, KeyFlags: "RW access update variable_flags", keyFlagsByOption: unlessOption("RO access", 1, "set", "incrby"),
+			Sources: NoSources, Claim: claimAnySize, Op: opElements, Event: "setbit"},
+		{Name: "bitfield_ro", Arity: -2, ACL: "bitmap", Summary: "Reads integers that are packed into a string.",
+			Flags: ReadOnly | Fast, Keys: OneKey, KeyFlags: "RO access", Op: opElements, Lookup: LookUpOperation},
+		{Name: "bitop", Arity: -4, ACL: "bitmap", Summary: "Combines strings bit by bit, and stores the result.",
+			Flags: Write | DenyOOM, Keys: KeyRange{2, -1, 1}, KeyFlags: "OW update, RO access", Sources: LaterSources, Claim: claimAnySize, Run: runBitOp},
+		{Name: "bitpos", Arity: -3, ACL: "bitmap", Summary: "Finds the first one or zero in a string.",
+			Flags: ReadOnly | Searches, Keys: OneKey, KeyFlags: "RO access", Op: opElements, check: checkBitPos},
+		{Name: "getbit", Arity: 3, ACL: "bitmap", Summary: "Reads one bit of a string.",
+			Flags: ReadOnly | Fast, Keys: OneKey, KeyFlags: "RO access", Op: opGetBit, Lookup: LookUpOperation},
+		{Name: "pfadd", Arity: -2, ACL: "hyperloglog", Summary: "Counts elements in a HyperLogLog.",
+			Flags: Write | DenyOOM | Fast, Keys: OneKey, KeyFlags: "RW insert", Claim: claimAnySize, Op: opElements},
+		{Name: "pfcount", Arity: -2, ACL: "hyperloglog", Summary: "Estimates how many distinct elements some HyperLogLogs have seen.",
+			Flags: ReadOnly, Keys: AllKeys, KeyFlags: "RW access", Op: opCountDistinct, Run: runCountDistinct},
+		{Name: "pfmerge", Arity: -2, ACL: "hyperloglog", Summary: "Merges HyperLogLogs into the first one.",
+			Flags: Write | DenyOOM, Keys: AllKeys, KeyFlags: "RW access insert, RO access", Sources: AllSources, Claim: claimAnySize, Run: runMergeSketches},
+		{Name: "setbit", Arity: 4, ACL: "bitmap", Summary: "Writes one bit of a string.",
+			Flags: Write | DenyOOM, Keys: OneKey, KeyFlags: "RW access update", Sources: NoSources, Claim: claimAnySize, Op: opSetBit},
+	}
 }
 
 // checkBitCount and checkBitPos refuse a wrong range even if there is no key.

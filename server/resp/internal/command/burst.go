@@ -28,22 +28,6 @@ func (l Lookup) Keys(args [][]byte) [][]byte {
 	return args[:1]
 }
 
-// withLookups gives each read of one key a Lookup, unless its row has one.
-func withLookups(rows []Spec) []Spec {
-	for i := range rows {
-		row := &rows[i]
-		switch {
-		case row.Lookup != NoLookup, row.Op == nil, row.Keys != OneKey, !row.Has(ReadOnly), row.Has(Searches | Timed):
-		case row.plainAnswer:
-			row.Lookup = LookUpElements
-			row.verb = []byte(row.Name)
-		default:
-			row.Lookup = LookUpOperation
-		}
-	}
-	return rows
-}
-
 // FillElements is Spec.Op for LookUpElements, without an allocation. It returns false if the arguments are wrong.
 func (cmd *Spec) FillElements(o *op.Elements, args [][]byte, seed uint64) bool {
 	o.Key = args[0]

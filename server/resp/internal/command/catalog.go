@@ -18,12 +18,13 @@ type Catalog struct {
 	byClientName map[string]*Spec
 }
 
-// NewCatalog takes commands that are sorted by name, and sets their ID and Usage.
+// NewCatalog takes commands that are sorted by name, and completes them.
 func NewCatalog(sorted []*Spec) *Catalog {
 	c := &Catalog{Sorted: sorted, byName: make(map[string]*Spec, len(sorted))}
 	for id, cmd := range sorted {
 		cmd.ID = id
 		cmd.Usage = new(usage.Counts)
+		cmd.verb = []byte(cmd.Name)
 		c.byName[cmd.Name] = cmd
 	}
 	c.byClientName = maps.Clone(c.byName)
@@ -116,19 +117,34 @@ func (q Request) FullArity() (arity int, exists bool) {
 	case q.isHelp():
 		return help.Arity, true
 	}
-	for _, sub := range q.Subcommands {
-		if is(q.Args[0], sub.Name) {
-			return sub.Arity, true
-		}
+	sub := q.row()
+	if sub == q.Spec || !is(q.Args[0], sub.Name) {
+		return 0, false
 	}
-	return 0, false
+	return sub.Arity, true
 }
 
-// Administers reports whether a command changes settings, users or functions. That takes effect at once, not with a commit.
-func (q Request) Administers() bool {
-	switch q.FullName() {
-	case "config|set", "acl|setuser", "acl|deluser", "acl|load", "function|load", "function|delete", "function|flush", "function|restore":
-		return true
+// SubcommandIndex returns the position of the request's subcommand in Subcommands, or -1.
+func (q Request) SubcommandIndex() int {
+	if q.Subcommands == nil || len(q.Args) == 0 {
+		return -1
 	}
-	return false
+	name := strings.ToLower(wire.Excerpt(q.Args[0]))
+	for i := range q.Subcommands {
+		if q.Subcommands[i].Name == name {
+			return i
+		}
+	}
+	return -1
 }
+
+// row returns that of the subcommand, if the request names one, or else that of the command.
+func (q Request) row() *Spec {
+	if i := q.SubcommandIndex(); i >= 0 {
+		return &q.Subcommands[i]
+	}
+	return q.Spec
+}
+
+// Is reports whether the command, or its subcommand, has one of the traits.
+func (q Request) Is(some Traits) bool { return q.row().Traits&some != 0 }

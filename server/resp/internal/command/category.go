@@ -1,7 +1,6 @@
 package command
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -11,51 +10,56 @@ import (
 
 // This file applies a user's ACL rules to a command. See docs/decisions/0093-acl-rules.md.
 
-// category is a set of commands that a rule can name. It has the rows with its name or one of its flags. Redis's choice of the others
-// follows no trait, and differs between subcommands, so they are listed. A test compares all with Redis.
+// category is a set of commands that a rule can name. It has the rows with one of its flags, and those that name it in Spec.ACL.
 type category struct {
+	name  string
 	flags Flags
-	also  []string // commands, or command|subcommand
 }
 
-const adminCommands = "role lastsave module acl|setuser acl|getuser acl|deluser acl|list acl|users acl|log acl|save acl|load acl|dryrun " +
-	"client|kill client|unblock client|no-evict client|list client|pause client|unpause cluster|replicas cluster|slaves"
-
-var categories = map[string]category{
-	"string": {}, "bitmap": {}, "hyperloglog": {}, "hash": {}, "geo": {}, "stream": {}, "slow": {},
-	"list":        {0, strings.Fields("sort sort_ro")},
-	"set":         {0, strings.Fields("sort sort_ro")},
-	"sortedset":   {0, strings.Fields("sort sort_ro")},
-	"keyspace":    {Scans, strings.Fields("dbsize flushall flushdb swapdb object")},
-	"connection":  {NoAuth, strings.Fields("ping echo client command wait waitaof asking readonly readwrite readmode writeorder")},
-	"transaction": {0, strings.Fields("multi exec discard watch unwatch")},
-	"read":        {0, strings.Fields("memory|usage")},
-	"write":       {Write, strings.Fields("function|load function|delete function|flush function|restore")},
-	"pubsub":      {flags: PubSub},
-	"blocking":    {flags: Blocking},
-	"fast":        {flags: Fast},
-	"scripting":   {Script | ForScripts, strings.Fields("function")},
-	"admin":       {Admin, strings.Fields(adminCommands)},
-	"dangerous":   {Admin, strings.Fields(adminCommands + " flushall flushdb swapdb keys info sort sort_ro restore restore-asking")},
+// categories are in Redis's order.
+var categories = []category{
+	{"keyspace", Scans}, {"read", ReadOnly}, {"write", Write}, {"set", 0}, {"sortedset", 0}, {"list", 0}, {"hash", 0}, {"string", 0},
+	{"bitmap", 0}, {"hyperloglog", 0}, {"geo", 0}, {"stream", 0}, {"pubsub", PubSub}, {"admin", Admin}, {"fast", Fast}, {"slow", 0},
+	{"blocking", Blocking}, {"dangerous", Admin}, {"connection", NoAuth}, {"transaction", 0}, {"scripting", Script | ForScripts},
 }
+
+// helpCategories are those that HELP can share with the other subcommands.
+const helpCategories = "keyspace stream slow connection scripting"
 
 // Categories returns the names of all, sorted.
-func Categories() []string { return slices.Sorted(maps.Keys(categories)) }
+func Categories() (names []string) {
+	for _, c := range categories {
+		names = append(names, c.name)
+	}
+	slices.Sort(names)
+	return names
+}
 
 // In reports whether the command is in a category, which may be all.
 func (q Request) In(name string) bool {
 	switch {
-	case name == "all" || name == q.Category:
+	case name == "all":
 		return true
-	case q.isHelp() && !slices.Contains(helpCategories, name):
+	case q.isHelp() && !hasWord(helpCategories, name):
+		return false
+	case hasWord(q.ACL, name), hasWord(q.row().ACL, name):
+		return true
+	case name == q.NotIn, name == "read" && q.Has(Script):
 		return false
 	case name == "slow":
 		return !q.Has(Fast)
-	case name == "read" && q.Has(ReadOnly) && !q.Has(Script) && !q.named("memory"):
-		return true
 	}
-	c := categories[name]
-	return q.Has(c.flags) || slices.ContainsFunc(c.also, q.named)
+	return slices.ContainsFunc(categories, func(c category) bool { return q.Has(c.flags) && c.name == name })
+}
+
+// hasWord reports whether a word is in a list that is separated by spaces.
+func hasWord(list, word string) bool {
+	for listed := range strings.FieldsSeq(list) {
+		if listed == word {
+			return true
+		}
+	}
+	return false
 }
 
 // named takes a command, or command|subcommand.

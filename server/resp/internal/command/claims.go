@@ -2,7 +2,6 @@ package command
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/ringraft/ringraft/internal/memory/claim"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
@@ -30,53 +29,77 @@ func (e *Estimate) Add(q Request) {
 	switch {
 	case q.Has(Flushes), q.Has(Script) && !q.Has(ReadOnly):
 		e.claim.Uncertain = true
-	case !q.Has(Write) || !q.HasKeys():
-	case q.Has(DenyOOM):
-		e.addWrite(q, keys)
-	case slices.Contains([]string{"expire", "pexpire", "expireat", "pexpireat", "persist"}, q.Name):
-	default:
-		for _, key := range keys {
-			e.claim.Replace(key, 0)
-		}
+	case q.Claim != nil:
+		q.Claim(e, q, keys)
 	}
 }
 
-func (e *Estimate) addWrite(q Request, keys [][]byte) {
-	switch q.Name {
-	case "mset", "msetnx", "msetex":
-		e.addPairs(q)
-	case "set", "setnx", "getset":
-		e.addCondition(keys[0], q.Name, q.Args[2:])
-		e.addString(keys[0], q.Args[1])
-	case "setex", "psetex", "restore", "restore-asking":
-		e.addString(keys[0], q.Args[2])
-	case "append", "setrange":
-		e.claim.Add(keys[0], claim.Write{Bytes: e.stringBytes(q.Args[1:]), Frees: q.Name == "setrange"})
-	case "lpush", "rpush", "lpushx", "rpushx", "hset", "hmset", "hsetnx", "hsetex", "sadd", "zadd", "zincrby", "geoadd", "xadd", "lset", "linsert":
-		e.claim.AddElements(keys[0], q.Name, q.Args[1:], e.elementBytes(q.Args[1:]))
-	case "copy":
-		destination, replace, err := copyOptions(q)
-		if err != nil {
-			return
-		}
-		if !replace {
-			e.claim.Require(destination, false)
-		}
-		e.claim.Add(destination, claim.Write{CopyOf: keys[0], Frees: true})
-	default:
-		e.claim.Add(keys[0], claim.Write{Frees: true})
+// The values of Spec.Claim follow.
+
+func claimNothing(*Estimate, Request, [][]byte) {}
+
+// ClaimRemoval is for a write that runs even in a full group.
+func ClaimRemoval(e *Estimate, _ Request, keys [][]byte) {
+	for _, key := range keys {
+		e.claim.Replace(key, 0)
 	}
 }
 
-func (e *Estimate) addPairs(q Request) {
+// claimAnySize is for a write whose arguments do not tell how much it stores.
+func claimAnySize(e *Estimate, _ Request, keys [][]byte) {
+	e.claim.Add(keys[0], claim.Write{Frees: true})
+}
+
+func claimString(e *Estimate, q Request, keys [][]byte) {
+	e.addCondition(keys[0], q.Args[2:])
+	e.addString(keys[0], q.Args[1])
+}
+
+func claimNewString(e *Estimate, q Request, keys [][]byte) {
+	e.claim.Require(keys[0], false)
+	e.addString(keys[0], q.Args[1])
+}
+
+func claimTimedString(e *Estimate, q Request, keys [][]byte) { e.addString(keys[0], q.Args[2]) }
+
+func claimAppend(e *Estimate, q Request, keys [][]byte) {
+	e.claim.Add(keys[0], claim.Write{Bytes: e.stringBytes(q.Args[1:])})
+}
+
+func claimOverwrite(e *Estimate, q Request, keys [][]byte) {
+	e.claim.Add(keys[0], claim.Write{Bytes: e.stringBytes(q.Args[1:]), Frees: true})
+}
+
+func claimElements(e *Estimate, q Request, keys [][]byte) {
+	e.claim.AddElements(keys[0], q.Name, q.Args[1:], e.elementBytes(q.Args[1:]))
+}
+
+func claimCopy(e *Estimate, q Request, keys [][]byte) {
+	destination, replace, err := copyOptions(q)
+	if err != nil {
+		return
+	}
+	if !replace {
+		e.claim.Require(destination, false)
+	}
+	e.claim.Add(destination, claim.Write{CopyOf: keys[0], Frees: true})
+}
+
+func claimPairs(e *Estimate, q Request, _ [][]byte) {
 	args := q.Args
 	var options [][]byte
 	if q.Keys.step == behindCount {
 		args, options, _ = cutCountedPairs(args) // if the number is wrong, there are none
 	}
+	e.addPairs(args, options)
+}
+
+func claimNewPairs(e *Estimate, q Request, _ [][]byte) { e.addPairs(q.Args, words("nx")) }
+
+func (e *Estimate) addPairs(args, options [][]byte) {
 	for pair := range slices.Chunk(args, 2) {
 		if len(pair) == 2 {
-			e.addCondition(pair[0], q.Name, options)
+			e.addCondition(pair[0], options)
 			e.addString(pair[0], pair[1])
 		}
 	}
@@ -90,9 +113,9 @@ func (e *Estimate) addString(key, value []byte) {
 	e.claim.Replace(key, e.stringBytes([][]byte{value}))
 }
 
-func (e *Estimate) addCondition(key []byte, name string, options [][]byte) {
+func (e *Estimate) addCondition(key []byte, options [][]byte) {
 	switch {
-	case strings.HasSuffix(name, "nx"), claim.HasOption(options, "nx"):
+	case claim.HasOption(options, "nx"):
 		e.claim.Require(key, false)
 	case claim.HasOption(options, "xx"):
 		e.claim.Require(key, true)

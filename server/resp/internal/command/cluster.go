@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/keyslot"
@@ -36,14 +37,11 @@ func SlotOfKey(key []byte) uint16 {
 
 // Slot returns the slot of a command's keys or shard channels, or NoSlot.
 func (q Request) Slot() (uint16, error) {
-	var keys [][]byte
-	switch q.Name {
-	case "spublish":
-		keys = q.Args[:1]
-	case "ssubscribe":
-		keys = q.Args
-	default:
-		keys = q.AppendNamedKeys(make([][]byte, 0, 8))
+	keys := q.AppendNamedKeys(make([][]byte, 0, 8))
+	if q.HasShardChannels() && !q.Has(AnySlot) {
+		for channel := range q.ShardChannels.of(q.Args) {
+			keys = append(keys, *channel)
+		}
 	}
 	if len(keys) == 0 {
 		return NoSlot, nil
@@ -59,25 +57,34 @@ func (q Request) Slot() (uint16, error) {
 
 // CheckDatabase0 refuses the commands that use other databases. A database is a prefix of its keys, so these would have other slots.
 func (q Request) CheckDatabase0() error {
-	isOtherDatabase := func(arg []byte) bool {
-		db, isNumber := number.ParseInteger(arg)
-		return isNumber && db != 0
+	if q.CheckInCluster == nil {
+		return nil
 	}
-	switch q.Name {
-	case "select":
-		if isOtherDatabase(q.Args[0]) {
-			return wire.Error("ERR SELECT is not allowed in cluster mode")
-		}
-	case "move":
-		return wire.Error("ERR MOVE is not allowed in cluster mode")
-	case "swapdb":
-		return wire.Error("ERR SWAPDB is not allowed in cluster mode")
-	case "copy":
-		if slices.ContainsFunc(q.Args[2:], isOtherDatabase) {
-			return errDBIndex
-		}
+	return q.CheckInCluster(q)
+}
+
+// RefuseInCluster is the CheckInCluster of a command that always uses two databases.
+func RefuseInCluster(q Request) error {
+	return wire.Error("ERR " + strings.ToUpper(q.Name) + " is not allowed in cluster mode")
+}
+
+func checkSelectInCluster(q Request) error {
+	if isOtherDatabase(q.Args[0]) {
+		return RefuseInCluster(q)
 	}
 	return nil
+}
+
+func checkCopyInCluster(q Request) error {
+	if slices.ContainsFunc(q.Args[2:], isOtherDatabase) {
+		return errDBIndex
+	}
+	return nil
+}
+
+func isOtherDatabase(arg []byte) bool {
+	db, isNumber := number.ParseInteger(arg)
+	return isNumber && db != 0
 }
 
 // clusterGuard applies ClusterRules to one run of a script. The zero value allows everything.

@@ -18,14 +18,6 @@ import (
 //
 // Sets are read in parts. A command holds its result, and one part. Only a difference may hold more: members that smaller sets remove later.
 
-// The flags of these commands.
-const (
-	combining     = ReadOnly | MayBeLong
-	movable       = combining | MovableKeys
-	storing       = Write | DenyOOM
-	combiningInto = storing | MayBeLong
-)
-
 // scoredCost is the memory of a place that GEOSEARCH has found, in bytes, without its member.
 const scoredCost = 128
 

@@ -23,8 +23,11 @@ const errDBIndex = wire.Error("ERR DB index is out of range")
 
 func databaseCommands() []Spec {
 	return []Spec{
-		{Name: "select", Category: "connection", Arity: 2, Flags: Loading | Stale | Fast, Run: runSelect, Summary: "Selects a database."},
-		{Name: "move", Arity: 3, Flags: Write | Fast | HiddenKeys, Keys: OneKey, Run: runMoveKey, Summary: "Moves a key to another database."},
+		{Name: "select", Arity: 2, ACL: "connection", Summary: "Switches the connection to another database.",
+			Flags: Loading | Stale | Fast | SelectsDB, Run: runSelect, CheckInCluster: checkSelectInCluster},
+		{Name: "move", Arity: 3, ACL: "keyspace", Summary: "Takes a key to another database.",
+			Flags: Write | Fast | HiddenKeys, Keys: OneKey, KeyFlags: "RW access update", Sources: NoSources, Claim: ClaimRemoval, Run: runMoveKey,
+			CheckInCluster: RefuseInCluster},
 	}
 }
 
@@ -135,7 +138,7 @@ func runSelect(_ *Tx, q Request, r *wire.Reply) error {
 
 // NextDB returns the database of the command that follows q.
 func (q Request) NextDB() (DB, error) {
-	if q.Name == "select" {
+	if q.Has(SelectsDB) {
 		return q.ParseDB(q.Args[0])
 	}
 	return q.DB, nil

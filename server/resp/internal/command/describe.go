@@ -7,87 +7,21 @@ import (
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
-// This file writes the reply of COMMAND, by which cluster clients route. Most of it follows from a command's row. The lists have the
-// rest, by command or command|subcommand. A test compares each command with Redis.
+// This file writes the reply of COMMAND, by which cluster clients route. All of it follows from a command's row. A test compares each
+// command with Redis.
 
-// shownFlag is a flag of Redis. A command has it by one of its traits, or by name.
+// shownFlag is a flag of Redis. A command has it by one of its own flags, by a category, or by Spec.Shown.
 type shownFlag struct {
-	name         string
-	traits       Flags
-	also, except []string
+	name  string
+	flags Flags
 }
 
 // shownFlags are in Redis's order.
 var shownFlags = []shownFlag{
-	{name: "write", traits: Write, also: categories["write"].also},
-	{name: "readonly", traits: ReadOnly, except: keylessSubcommands},
-	{
-		name: "denyoom", traits: DenyOOM, also: strings.Fields("function|load function|restore hexpire hexpireat hpexpire hpexpireat"),
-		except: strings.Fields("xgroup|delconsumer xgroup|destroy xgroup|setid"),
-	},
-	{name: "admin", traits: Admin, also: categories["admin"].also, except: strings.Fields("role lastsave")},
-	{name: "pubsub", traits: PubSub},
-	{name: "noscript", traits: NoScript},
-	{name: "blocking", traits: Blocking, also: strings.Fields("wait waitaof")},
-	{name: "loading", traits: Loading},
-	{name: "stale", traits: Stale, also: strings.Fields("replconf script|load"), except: strings.Fields("module|list hotkeys")},
-	{name: "skip_monitor", traits: SkipMonitor},
-	{name: "skip_slowlog", traits: RunsQueue},
-	{name: "asking", also: strings.Fields("restore-asking")},
-	{name: "fast", traits: Fast},
-	{name: "no_auth", traits: NoAuth},
-	{name: "no_mandatory_keys", traits: Script},
-	{name: "no_async_loading", also: strings.Fields("bgsave save sync")},
-	{name: "no_multi", traits: NoMulti, except: strings.Fields("monitor replconf subscribe unsubscribe psubscribe punsubscribe ssubscribe sunsubscribe")},
-	{name: "movablekeys", traits: MovableKeys},
-	{name: "allow_busy", traits: NoAuth, also: strings.Fields("multi discard watch unwatch replconf shutdown script|kill function|kill function|stats")},
-}
-
-// shownCategories are in Redis's order.
-var shownCategories = strings.Fields(`keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow
-	blocking dangerous connection transaction scripting`)
-
-// tips tell a client where to send a command, and how to merge the replies.
-var tips = byCommand(map[string]string{
-	"request_policy:multi_shard":                               "mget",
-	"request_policy:multi_shard response_policy:agg_sum":       "del exists touch unlink",
-	"request_policy:multi_shard response_policy:all_succeeded": "mset msetex",
-
-	"request_policy:all_shards response_policy:agg_logical_and":                 "script|exists",
-	"request_policy:all_shards response_policy:agg_min":                         "wait waitaof",
-	"request_policy:all_shards response_policy:agg_sum":                         "dbsize",
-	"request_policy:all_shards response_policy:all_succeeded":                   "flushall flushdb ping memory|purge function|delete function|flush function|load function|restore",
-	"request_policy:all_shards response_policy:one_succeeded":                   "function|kill script|kill",
-	"request_policy:all_shards response_policy:special nondeterministic_output": "randomkey",
-	"request_policy:all_shards nondeterministic_output_order":                   "keys",
-	"nondeterministic_output request_policy:all_shards response_policy:special": "info function|stats memory|doctor memory|stats",
-
-	"request_policy:all_nodes nondeterministic_output":                         "slowlog|get",
-	"request_policy:all_nodes response_policy:agg_sum":                         "latency|reset",
-	"request_policy:all_nodes response_policy:agg_sum nondeterministic_output": "slowlog|len",
-	"nondeterministic_output request_policy:all_nodes response_policy:special": "latency|doctor latency|histogram latency|history latency|latest",
-	"request_policy:all_nodes response_policy:all_succeeded": `acl|deluser acl|save acl|setuser client|setinfo client|setname
-		config|resetstat config|rewrite config|set script|flush script|load slowlog|reset`,
-
-	"request_policy:special": "hotkeys|reset hotkeys|start hotkeys|stop",
-	"nondeterministic_output request_policy:special response_policy:special": "scan hotkeys|get",
-
-	"nondeterministic_output": `client|info client|list cluster|getkeysinslot cluster|info cluster|myshardid cluster|nodes cluster|replicas
-		cluster|shards cluster|slaves cluster|slots dump hrandfield hscan lastsave object|encoding object|freq object|idletime
-		object|refcount pttl spop srandmember sscan time ttl xadd xautoclaim xclaim xinfo|consumers xpending xtrim zrandmember zscan`,
-	"nondeterministic_output_order": `command command|docs command|info command|list function|list module|list
-		hgetall hkeys hvals sdiff sinter smembers sunion`,
-})
-
-// byCommand turns the names that have each value into the value of each name.
-func byCommand(namesByValue map[string]string) map[string]string {
-	values := map[string]string{}
-	for value, names := range namesByValue {
-		for name := range strings.FieldsSeq(names) {
-			values[name] = value
-		}
-	}
-	return values
+	{"write", Write}, {"readonly", ReadOnly}, {"denyoom", DenyOOM}, {"admin", Admin}, {"pubsub", PubSub}, {"noscript", NoScript},
+	{"blocking", Blocking}, {"loading", Loading}, {"stale", Stale}, {"skip_monitor", SkipMonitor}, {"skip_slowlog", RunsQueue},
+	{"asking", 0}, {"fast", Fast}, {"no_auth", NoAuth}, {"no_mandatory_keys", Script}, {"no_async_loading", 0}, {"no_multi", NoMulti},
+	{"movablekeys", MovableKeys}, {"allow_busy", NoAuth},
 }
 
 // Describe appends the description of a command, or of the subcommand in its first argument. overlapping says that the client sees several
@@ -137,33 +71,34 @@ func (q Request) flagNames() (names []string) {
 	case q.isHelp():
 		return []string{"stale"}
 	}
+	shown := q.row().Shown
 	for _, flag := range shownFlags {
-		has := q.Has(flag.traits) || slices.ContainsFunc(flag.also, q.named)
-		if has && !slices.ContainsFunc(flag.except, q.named) {
+		has := q.Has(flag.flags) || q.In(flag.name) || hasWord(shown, "+"+flag.name)
+		if has && !hasWord(shown, "-"+flag.name) {
 			names = append(names, flag.name)
 		}
 	}
 	return names
 }
 
-// helpCategories are those that HELP can share with the other subcommands.
-var helpCategories = strings.Fields("keyspace stream slow connection scripting")
-
 func (q Request) categoryNames() (names []string) {
 	if q.needsSubcommand() {
 		return []string{"@slow"}
 	}
-	for _, name := range shownCategories {
-		if q.In(name) {
-			names = append(names, "@"+name)
+	for _, c := range categories {
+		if q.In(c.name) {
+			names = append(names, "@"+c.name)
 		}
 	}
 	return names
 }
 
 func (q Request) writeTips(r *wire.Reply, overlapping bool) {
-	list := strings.Fields(tips[q.FullName()])
-	if overlapping && (q.Has(Scans) || q.Name == "dbsize") { // a client that asks each master would get each key several times
+	list := strings.Fields(q.row().Tips)
+	if q.isHelp() {
+		list = nil
+	}
+	if overlapping && q.Has(Scans|CountsAllKeys) { // a client that asks each master would get each key several times
 		list = slices.DeleteFunc(list, func(tip string) bool { return strings.Contains(tip, "_policy:") })
 	}
 	r.Set(len(list))

@@ -25,9 +25,12 @@ const (
 
 func dumpCommands() []Spec {
 	return []Spec{
-		{Name: "dump", Arity: 2, Flags: ReadOnly | MayBeLong, Keys: OneKey, Run: runDump, Summary: "Returns the serialized value of a key."},
-		{Name: "restore", Arity: -4, Flags: Write | DenyOOM | MayBeLong, Keys: OneKey, Run: runRestore, Summary: "Creates a key from its serialized value."},
-		{Name: "restore-asking", Arity: -4, Flags: Write | DenyOOM | MayBeLong, Keys: OneKey, Run: runRestore, Summary: "Is RESTORE, as a node of Redis Cluster sends it."},
+		{Name: "dump", Arity: 2, ACL: "keyspace", Summary: "Encodes a value for RESTORE.",
+			Flags: ReadOnly | MayBeLong, Keys: OneKey, KeyFlags: "RO access", Tips: "nondeterministic_output", Run: runDump},
+		{Name: "restore", Arity: -4, ACL: "keyspace dangerous", Summary: "Stores a value from DUMP at a key.",
+			Flags: Write | DenyOOM | MayBeLong, Keys: OneKey, KeyFlags: "OW update", Claim: claimTimedString, Run: runRestore},
+		{Name: "restore-asking", Arity: -4, ACL: "keyspace dangerous", Summary: "Is RESTORE, as a node of Redis Cluster sends it.",
+			Flags: Write | DenyOOM | MayBeLong, Keys: OneKey, KeyFlags: "OW update", Claim: claimTimedString, Shown: "+asking", Run: runRestore},
 	}
 }
 

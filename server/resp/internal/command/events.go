@@ -61,8 +61,8 @@ func (cmd *Spec) HasFixedEvents(o op.Op) bool {
 	switch {
 	case !isElement:
 		return true
-	case cmd.Name == "zadd":
-		return isPlainScore(e.Args[0]) // it has no option INCR
+	case cmd.fixedEvents != nil:
+		return cmd.fixedEvents(e)
 	case cmd.Has(MaySkipFields):
 		return false
 	}

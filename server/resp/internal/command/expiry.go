@@ -12,17 +12,28 @@ import (
 )
 
 func expiryCommands() []Spec {
-	var list []Spec
-	for _, name := range []string{"expire", "pexpire", "expireat", "pexpireat"} {
-		list = append(list, Spec{Name: name, Arity: -3, Flags: Write | Fast | Timed, Keys: OneKey, Op: opExpire, Run: runExpire, Summary: "Sets the expiration time of a key."})
+	return []Spec{
+		{Name: "expire", Arity: -3, ACL: "keyspace", Summary: "Lets a key expire after some seconds.",
+			Flags: Write | Fast | Timed, Keys: OneKey, KeyFlags: "RW update", Claim: claimNothing, Op: opExpire, Run: runExpire},
+		{Name: "pexpire", Arity: -3, ACL: "keyspace", Summary: "Lets a key expire after some milliseconds.",
+			Flags: Write | Fast | Timed, Keys: OneKey, KeyFlags: "RW update", Claim: claimNothing, Op: opExpire, Run: runExpire},
+		{Name: "expireat", Arity: -3, ACL: "keyspace", Summary: "Lets a key expire at a Unix time in seconds.",
+			Flags: Write | Fast | Timed, Keys: OneKey, KeyFlags: "RW update", Claim: claimNothing, Op: opExpire, Run: runExpire},
+		{Name: "pexpireat", Arity: -3, ACL: "keyspace", Summary: "Lets a key expire at a Unix time in milliseconds.",
+			Flags: Write | Fast | Timed, Keys: OneKey, KeyFlags: "RW update", Claim: claimNothing, Op: opExpire, Run: runExpire},
+		{Name: "ttl", Arity: 2, ACL: "keyspace", Summary: "Shows how many seconds a key has left.",
+			Flags: ReadOnly | Fast, Keys: OneKey, KeyFlags: "RO access", Use: NoUse, Tips: "nondeterministic_output", Op: opStat, Lookup: LookUpStat,
+			RenderStat: renderTTL(true)},
+		{Name: "pttl", Arity: 2, ACL: "keyspace", Summary: "Shows how many milliseconds a key has left.",
+			Flags: ReadOnly | Fast, Keys: OneKey, KeyFlags: "RO access", Use: NoUse, Tips: "nondeterministic_output", Op: opStat, Lookup: LookUpStat,
+			RenderStat: renderTTL(false)},
+		{Name: "expiretime", Arity: 2, ACL: "keyspace", Summary: "Shows when a key expires, as a Unix time in seconds.",
+			Flags: ReadOnly | Fast, Keys: OneKey, KeyFlags: "RO access", Use: NoUse, Run: runExpireTime},
+		{Name: "pexpiretime", Arity: 2, ACL: "keyspace", Summary: "Shows when a key expires, as a Unix time in milliseconds.",
+			Flags: ReadOnly | Fast, Keys: OneKey, KeyFlags: "RO access", Use: NoUse, Run: runExpireTime},
+		{Name: "persist", Arity: 2, ACL: "keyspace", Summary: "Keeps a key from expiring.",
+			Flags: Write | Fast, Keys: OneKey, KeyFlags: "RW update", Claim: claimNothing, Run: runPersist},
 	}
-	for _, name := range []string{"ttl", "pttl"} {
-		list = append(list, Spec{Name: name, Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Use: NoUse, Op: opStat, Lookup: LookUpStat, RenderStat: renderTTL(name == "ttl"), Summary: "Returns the expiration time of a key."})
-	}
-	for _, name := range []string{"expiretime", "pexpiretime"} {
-		list = append(list, Spec{Name: name, Arity: 2, Flags: ReadOnly | Fast, Keys: OneKey, Use: NoUse, Run: runExpireTime, Summary: "Returns the expiration time of a key."})
-	}
-	return append(list, Spec{Name: "persist", Arity: 2, Flags: Write | Fast, Keys: OneKey, Run: runPersist, Summary: "Removes the expiration time of a key."})
 }
 
 // expireFlags are the conditions of EXPIRE that are given: nx, xx, gt and lt.

@@ -17,18 +17,29 @@ import (
 // The GEO commands work on a sorted set whose scores are places, see geohash.go. So replicas only see commands on sorted sets.
 
 func geoCommands() []Spec {
-	const aroundPoint, aroundMember = "Finds the members within a distance of a point.", "Finds the members within a distance of a member."
 	return []Spec{
-		{Name: "geoadd", Arity: -5, Flags: storing, Keys: OneKey, Op: opAddPlaces, Event: "zadd", Summary: "Adds members with their longitude and latitude."},
-		{Name: "geopos", Arity: -2, Flags: ReadOnly, Keys: OneKey, Op: opPlaces(writePoint, (*wire.Reply).NullArray), Summary: "Returns the longitude and latitude of members."},
-		{Name: "geohash", Arity: -2, Flags: ReadOnly, Keys: OneKey, Op: opPlaces(writeGeohash, (*wire.Reply).Null), Summary: "Returns the geohashes of members."},
-		{Name: "geodist", Arity: -4, Flags: ReadOnly, Keys: OneKey, Op: opDistance, Summary: "Returns the distance between two members."},
-		{Name: "geosearch", Arity: -7, Flags: ReadOnly, Keys: OneKey, Run: runGeoSearch, Summary: "Finds the members within a circle or box."},
-		{Name: "geosearchstore", Arity: -8, Flags: storing, Keys: twoKeys, Run: runGeoSearch, Summary: "Stores the members within a circle or box."},
-		{Name: "georadius", Arity: -6, Flags: storing | MovableKeys | HiddenKeys, Keys: OneKey, Run: runRadius("fromlonlat"), Event: "georadiusstore", Summary: aroundPoint},
-		{Name: "georadius_ro", Arity: -6, Flags: ReadOnly, Keys: OneKey, Run: runRadius("fromlonlat"), Summary: aroundPoint},
-		{Name: "georadiusbymember", Arity: -5, Flags: storing | MovableKeys | HiddenKeys, Keys: OneKey, Run: runRadius("frommember"), Event: "georadiusstore", Summary: aroundMember},
-		{Name: "georadiusbymember_ro", Arity: -5, Flags: ReadOnly, Keys: OneKey, Run: runRadius("frommember"), Summary: aroundMember},
+		{Name: "geoadd", Arity: -5, ACL: "geo", Summary: "Puts members on a map, by longitude and latitude.",
+			Flags: Write | DenyOOM, Keys: OneKey, KeyFlags: "RW update", Claim: claimElements, Op: opAddPlaces, Event: "zadd"},
+		{Name: "geopos", Arity: -2, ACL: "geo", Summary: "Shows the longitude and latitude of members.",
+			Flags: ReadOnly, Keys: OneKey, KeyFlags: "RO access", Op: opPlaces(writePoint, (*wire.Reply).NullArray), Lookup: LookUpOperation},
+		{Name: "geohash", Arity: -2, ACL: "geo", Summary: "Shows the positions of members as geohashes.",
+			Flags: ReadOnly, Keys: OneKey, KeyFlags: "RO access", Op: opPlaces(writeGeohash, (*wire.Reply).Null), Lookup: LookUpOperation},
+		{Name: "geodist", Arity: -4, ACL: "geo", Summary: "Measures how far two members are apart.",
+			Flags: ReadOnly, Keys: OneKey, KeyFlags: "RO access", Op: opDistance, Lookup: LookUpOperation},
+		{Name: "geosearch", Arity: -7, ACL: "geo", Summary: "Finds the members within a circle or box.",
+			Flags: ReadOnly, Keys: OneKey, KeyFlags: "RO access", Run: runGeoSearch},
+		{Name: "geosearchstore", Arity: -8, ACL: "geo", Summary: "Stores the members within a circle or box.",
+			Flags: Write | DenyOOM, Keys: twoKeys, KeyFlags: "OW update, RO access", Sources: LaterSources, Claim: claimAnySize, Run: runGeoSearch},
+		{Name: "georadius", Arity: -6, ACL: "geo", Summary: "Finds or stores the members near a point.",
+			Flags: Write | DenyOOM | MovableKeys | HiddenKeys | StoreOption, Keys: OneKey, KeyFlags: "RO access", optionKeys: storeKeys(6),
+			Sources: FirstSource, Claim: claimAnySize, Run: runRadius("fromlonlat"), Event: "georadiusstore"},
+		{Name: "georadius_ro", Arity: -6, ACL: "geo", Summary: "Finds the members near a point.",
+			Flags: ReadOnly, Keys: OneKey, KeyFlags: "RO access", Run: runRadius("fromlonlat")},
+		{Name: "georadiusbymember", Arity: -5, ACL: "geo", Summary: "Finds or stores the members near another member.",
+			Flags: Write | DenyOOM | MovableKeys | HiddenKeys | StoreOption, Keys: OneKey, KeyFlags: "RO access", optionKeys: storeKeys(5),
+			Sources: FirstSource, Claim: claimAnySize, Run: runRadius("frommember"), Event: "georadiusstore"},
+		{Name: "georadiusbymember_ro", Arity: -5, ACL: "geo", Summary: "Finds the members near another member.",
+			Flags: ReadOnly, Keys: OneKey, KeyFlags: "RO access", Run: runRadius("frommember")},
 	}
 }
 

@@ -1,53 +1,20 @@
 package command
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
-// This file describes a command's keys in the form of Redis's key specifications. Their positions follow from the row.
+// This file describes a command's keys in the form of Redis's key specifications. All of it follows from the row.
 
-// The flags of keys that many commands share.
+// The flags of the keys in options.
 const (
 	readKey        = "RO access"
-	modifiedKey    = "RW access update"
 	overwrittenKey = "OW update"
 )
-
-// keyFlags has the commands whose keys are neither readKey nor modifiedKey. After a comma come the flags of all keys but the first.
-var keyFlags = byCommand(map[string]string{
-	"RO": `exists touch watch hexists hlen hstrlen llen scard sismember strlen type xlen zcard
-		memory|usage object|encoding object|freq object|idletime object|refcount`,
-	"RW update": `expire expireat geoadd hexpire hexpireat hmset hpersist hpexpire hpexpireat hset hsetex lset persist pexpire pexpireat
-		setrange xack xadd xclaim xgroup|setid xsetid zadd`,
-	"RW delete": `hdel lrem ltrim srem xautoclaim xdel xdelex xgroup|delconsumer xgroup|destroy xtrim
-		zrem zremrangebylex zremrangebyrank zremrangebyscore`,
-
-	"RO access":        "georadius georadiusbymember sort xreadgroup",
-	"RW access":        "pfcount",
-	"RW access delete": "blmpop blpop brpop bzmpop bzpopmax bzpopmin delifeq getdel hgetdel lmpop lpop rpop spop zmpop zpopmax zpopmin",
-	"RW insert":        "append hsetnx linsert lpush lpushx pfadd rpush rpushx sadd xgroup|create xgroup|createconsumer",
-	"RW update delete": "xackdel",
-	"OW insert":        "msetnx setnx",
-	"OW update":        "mset msetex psetex restore restore-asking setex",
-	"RM delete":        "del unlink",
-	"not_key":          "spublish ssubscribe sunsubscribe",
-
-	"RW access update variable_flags": "bitfield set",
-	"RW delete variable_flags":        "delex",
-
-	"OW update, RO access":        "bitop geosearchstore sdiffstore sinterstore sunionstore zdiffstore zinterstore zrangestore zunionstore",
-	"RW access insert, RO access": "pfmerge",
-	"RO access, OW update":        "copy",
-	"RW access delete, OW insert": "renamenx",
-	"RW access delete, OW update": "rename",
-	"RW access delete, RW insert": "blmove brpoplpush lmove rpoplpush smove",
-})
-
-// keylessSubcommands lack the key of their container's row.
-var keylessSubcommands = strings.Fields("memory|doctor memory|purge memory|stats")
 
 // keySpec tells a client how to find some keys in the arguments.
 type keySpec struct {
@@ -63,10 +30,8 @@ type keySpec struct {
 // slotArgs returns the fixed positions of the keys or shard channels.
 func (q Request) slotArgs() KeyRange {
 	switch {
-	case q.Name == "spublish":
-		return OneKey
-	case q.Name == "ssubscribe", q.Name == "sunsubscribe":
-		return AllKeys
+	case q.HasShardChannels():
+		return q.ShardChannels
 	case !q.TakesKeys():
 		return KeyRange{}
 	}
@@ -75,22 +40,16 @@ func (q Request) slotArgs() KeyRange {
 
 // TakesKeys is HasKeys for the command with its subcommand.
 func (q Request) TakesKeys() bool {
-	return q.HasKeys() && !q.isContainer() && !q.isHelp() && !slices.ContainsFunc(keylessSubcommands, q.named)
+	return q.row().HasKeys() && !q.isContainer() && !q.isHelp()
 }
 
 // declaredKeyFlags returns the flags that hold whatever the options are.
 func (q Request) declaredKeyFlags() (first, others string) {
-	listed := keyFlags[q.FullName()]
-	first, others, differ := strings.Cut(listed, ", ")
-	switch {
-	case differ:
-		return first, others
-	case listed != "":
-		return listed, listed
-	case q.Has(ReadOnly):
-		return readKey, readKey
+	first, others, differ := strings.Cut(q.row().KeyFlags, ", ")
+	if !differ {
+		others = first
 	}
-	return modifiedKey, modifiedKey
+	return first, others
 }
 
 // readsAndWrites reports whether Redis needs both rights for the i-th key.
@@ -99,10 +58,18 @@ func (q Request) readsAndWrites(i int) bool {
 	if i > 0 {
 		flags = others
 	}
-	if q.Name == "set" {
-		return slices.ContainsFunc(q.Args[2:], func(arg []byte) bool { return is(arg, "get") })
+	overwrites := q.keyFlagsByOption != nil && q.keyFlagsByOption(q.Args) == overwrittenKey
+	return strings.HasPrefix(flags, "RW access ") && !overwrites
+}
+
+// unlessOption returns a Spec.keyFlagsByOption. The flags hold unless one of the options is among the arguments from a position on.
+func unlessOption(flags string, from int, options ...string) func(args [][]byte) string {
+	return func(args [][]byte) string {
+		if slices.ContainsFunc(args[from:], func(arg []byte) bool { return is(arg, options...) }) {
+			return ""
+		}
+		return flags
 	}
-	return strings.HasPrefix(flags, "RW access ")
 }
 
 func (q Request) keySpecs() (specs []keySpec) {
@@ -123,7 +90,7 @@ func (q Request) keySpecs() (specs []keySpec) {
 	if q.Counted != 0 {
 		specs = append(specs, keySpec{flags: others, begin: q.Counted, counted: true, step: 1})
 	}
-	return append(specs, q.optionKeySpecs()...)
+	return append(specs, q.optionKeys...)
 }
 
 func (k KeyRange) spec(flags string) keySpec {
@@ -134,20 +101,12 @@ func (k KeyRange) spec(flags string) keySpec {
 	return spec
 }
 
-// optionKeySpecs describes the keys of BY, GET, STORE and STOREDIST.
-func (q Request) optionKeySpecs() []keySpec {
-	switch q.Name {
-	case "sort_ro":
-		return []keySpec{{flags: readKey}}
-	case "sort":
-		return []keySpec{{flags: readKey}, {flags: overwrittenKey}}
-	case "georadius", "georadiusbymember":
-		return []keySpec{
-			{flags: overwrittenKey, begin: -q.Arity, keyword: "STORE", step: 1},
-			{flags: overwrittenKey, begin: -q.Arity, keyword: "STOREDIST", step: 1},
-		}
+// storeKeys describes the keys of STORE and STOREDIST, for a command whose options begin at a position.
+func storeKeys(begin int) []keySpec {
+	return []keySpec{
+		{flags: overwrittenKey, begin: begin, keyword: "STORE", step: 1},
+		{flags: overwrittenKey, begin: begin, keyword: "STOREDIST", step: 1},
 	}
-	return nil
 }
 
 func (s keySpec) write(r *wire.Reply) {
@@ -206,20 +165,13 @@ func (q Request) DescribeKeys(r *wire.Reply) {
 
 // actualKeyFlags is declaredKeyFlags for the options of q.
 func (q Request) actualKeyFlags() (first, others string) {
-	hasOption := func(from int, options ...string) bool {
-		return slices.ContainsFunc(q.Args[from:], func(arg []byte) bool { return is(arg, options...) })
-	}
 	first, others = q.declaredKeyFlags()
 	_, stores := q.StoreOption()
 	switch {
 	case stores:
 		others = overwrittenKey
-	case q.Name == "set" && !hasOption(2, "get"):
-		first = overwrittenKey
-	case q.Name == "bitfield" && !hasOption(1, "set", "incrby"):
-		first = readKey
-	case q.Name == "delex" && !hasOption(1, "ifeq", "ifne", "ifdeq", "ifdne"):
-		first = keyFlags["del"]
+	case q.keyFlagsByOption != nil:
+		first = cmp.Or(q.keyFlagsByOption(q.Args), first)
 	}
 	return strings.TrimSuffix(first, " variable_flags"), others
 }

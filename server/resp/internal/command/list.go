@@ -5,30 +5,59 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
 func listCommands() []Spec {
-	return withElements(collection.List, []Spec{
-		{Name: "lpushx", Event: "lpush"},
-		{Name: "rpushx", Event: "rpush"},
-		{Name: "lpop", Flags: TakesCount, check: atMost(1, wire.ErrArity("lpop"))},
-		{Name: "rpop", Flags: TakesCount, check: atMost(1, wire.ErrArity("rpop"))},
-		{Name: "lrem", Flags: Searches},
-		{Name: "linsert", Flags: Searches},
-		{Name: "lpos", Flags: Searches},
-		{Name: "ltrim", Notify: notifyTrim},
-		{Name: "lmove", Arity: 5, Flags: Write | DenyOOM, Keys: twoKeys, Run: runMove, Summary: "Moves an element from one list to another."},
-		{Name: "rpoplpush", Arity: 3, Flags: Write | DenyOOM, Keys: twoKeys, Run: runMove, Summary: "Moves the last element of a list to the front of another."},
-		{Name: "lmpop", Arity: -4, Flags: Write | MovableKeys, Counted: 1, Run: runPop, Summary: "Pops elements from the first list that has any."},
-		{Name: "blmove", Arity: 6, Flags: Write | DenyOOM | Blocking, Keys: twoKeys, Run: runMove, Summary: "Moves an element from one list to another, and waits for one."},
-		{Name: "brpoplpush", Arity: 4, Flags: Write | DenyOOM | Blocking, Keys: twoKeys, Run: runMove, Summary: "Moves the last element of a list to the front of another, and waits for one."},
-		{Name: "blpop", Arity: -3, Flags: waits, Keys: butLast, Run: runPop, Summary: "Pops the first element of a list, and waits for one."},
-		{Name: "brpop", Arity: -3, Flags: waits, Keys: butLast, Run: runPop, Summary: "Pops the last element of a list, and waits for one."},
-		{Name: "blmpop", Arity: -5, Flags: Write | Blocking | MovableKeys, Counted: 2, Run: runPop, Summary: "Pops elements from the first list that has any, and waits for one."},
-	})
+	return []Spec{
+		{Name: "blmove", Arity: 6, ACL: "list", Summary: "Is LMOVE, but waits for an element.",
+			Flags: Write | DenyOOM | Blocking, Keys: twoKeys, KeyFlags: "RW access delete, RW insert", Sources: NoSources, Claim: claimAnySize, Run: runMove},
+		{Name: "blmpop", Arity: -5, ACL: "list", Summary: "Is LMPOP, but waits for an element.",
+			Flags: Write | Blocking | MovableKeys, Counted: 2, KeyFlags: "RW access delete", Sources: NoSources, Claim: ClaimRemoval, Run: runPop},
+		{Name: "blpop", Arity: -3, ACL: "list", Summary: "Takes the head of the first list that has one, or waits.",
+			Flags: Write | Blocking, Keys: butLast, KeyFlags: "RW access delete", Sources: NoSources, Claim: ClaimRemoval, Run: runPop},
+		{Name: "brpop", Arity: -3, ACL: "list", Summary: "Takes the tail of the first list that has one, or waits.",
+			Flags: Write | Blocking, Keys: butLast, KeyFlags: "RW access delete", Sources: NoSources, Claim: ClaimRemoval, Run: runPop},
+		{Name: "brpoplpush", Arity: 4, ACL: "list", Summary: "Is RPOPLPUSH, but waits for an element.",
+			Flags: Write | DenyOOM | Blocking, Keys: twoKeys, KeyFlags: "RW access delete, RW insert", Sources: NoSources, Claim: claimAnySize, Run: runMove},
+		{Name: "lindex", Arity: 3, ACL: "list", Summary: "Reads the element at a position of a list.",
+			Flags: ReadOnly | plainAnswer, Keys: OneKey, KeyFlags: "RO access", Op: opElements, Lookup: LookUpElements},
+		{Name: "linsert", Arity: 5, ACL: "list", Summary: "Adds an element next to another one in a list.",
+			Flags: Write | DenyOOM | Searches | plainAnswer, Keys: OneKey, KeyFlags: "RW insert", Claim: claimElements, Op: opElements},
+		{Name: "llen", Arity: 2, ACL: "list", Summary: "Counts the elements of a list.",
+			Flags: ReadOnly | Fast | plainAnswer, Keys: OneKey, KeyFlags: "RO", Op: opElements, Lookup: LookUpElements},
+		{Name: "lmove", Arity: 5, ACL: "list", Summary: "Moves an element from an end of one list to an end of another.",
+			Flags: Write | DenyOOM, Keys: twoKeys, KeyFlags: "RW access delete, RW insert", Sources: NoSources, Claim: claimAnySize, Run: runMove},
+		{Name: "lmpop", Arity: -4, ACL: "list", Summary: "Takes elements from the first list that has any.",
+			Flags: Write | MovableKeys, Counted: 1, KeyFlags: "RW access delete", Sources: NoSources, Claim: ClaimRemoval, Run: runPop},
+		{Name: "lpop", Arity: -2, ACL: "list", Summary: "Takes elements from the head of a list.",
+			Flags: Write | Fast | TakesCount | plainAnswer, Keys: OneKey, KeyFlags: "RW access delete", Sources: NoSources, Claim: ClaimRemoval,
+			Op: opElements, check: atMost(1, wire.ErrArity("lpop"))},
+		{Name: "lpos", Arity: -3, ACL: "list", Summary: "Finds the positions of an element in a list.",
+			Flags: ReadOnly | Searches | plainAnswer, Keys: OneKey, KeyFlags: "RO access", Op: opElements},
+		{Name: "lpush", Arity: -3, ACL: "list", Summary: "Adds elements at the head of a list.",
+			Flags: Write | DenyOOM | Fast | plainAnswer, Keys: OneKey, KeyFlags: "RW insert", Claim: claimElements, Op: opElements},
+		{Name: "lpushx", Arity: -3, ACL: "list", Summary: "Is LPUSH, but creates no list.",
+			Flags: Write | DenyOOM | Fast | plainAnswer, Keys: OneKey, KeyFlags: "RW insert", Claim: claimElements, Op: opElements, Event: "lpush"},
+		{Name: "lrange", Arity: 4, ACL: "list", Summary: "Reads a range of positions of a list.",
+			Flags: ReadOnly | plainAnswer, Keys: OneKey, KeyFlags: "RO access", Op: opElements, list: &listReader{"llen", readRange}, Lookup: LookUpElements},
+		{Name: "lrem", Arity: 4, ACL: "list", Summary: "Removes the elements of a list that have a given value.",
+			Flags: Write | Searches | plainAnswer, Keys: OneKey, KeyFlags: "RW delete", Claim: ClaimRemoval, Op: opElements},
+		{Name: "lset", Arity: 4, ACL: "list", Summary: "Replaces the element at a position of a list.",
+			Flags: Write | DenyOOM | plainAnswer, Keys: OneKey, KeyFlags: "RW update", Claim: claimElements, Op: opElements},
+		{Name: "ltrim", Arity: 4, ACL: "list", Summary: "Keeps only a range of positions of a list.",
+			Flags: Write | plainAnswer, Keys: OneKey, KeyFlags: "RW delete", Claim: ClaimRemoval, Op: opElements, Notify: notifyTrim},
+		{Name: "rpop", Arity: -2, ACL: "list", Summary: "Takes elements from the tail of a list.",
+			Flags: Write | Fast | TakesCount | plainAnswer, Keys: OneKey, KeyFlags: "RW access delete", Sources: NoSources, Claim: ClaimRemoval,
+			Op: opElements, check: atMost(1, wire.ErrArity("rpop"))},
+		{Name: "rpoplpush", Arity: 3, ACL: "list", Summary: "Moves the tail of one list to the head of another.",
+			Flags: Write | DenyOOM, Keys: twoKeys, KeyFlags: "RW access delete, RW insert", Sources: NoSources, Claim: claimAnySize, Run: runMove},
+		{Name: "rpush", Arity: -3, ACL: "list", Summary: "Adds elements at the tail of a list.",
+			Flags: Write | DenyOOM | Fast | plainAnswer, Keys: OneKey, KeyFlags: "RW insert", Claim: claimElements, Op: opElements},
+		{Name: "rpushx", Arity: -3, ACL: "list", Summary: "Is RPUSH, but creates no list.",
+			Flags: Write | DenyOOM | Fast | plainAnswer, Keys: OneKey, KeyFlags: "RW insert", Claim: claimElements, Op: opElements, Event: "rpush"},
+	}
 }
 
 // notifyTrim is for LTRIM, which has an event even if it removes nothing.

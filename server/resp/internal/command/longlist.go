@@ -35,18 +35,6 @@ type listReader struct {
 	read func(t *Tx, q Request, size int, r *wire.Reply) (handled bool, err error)
 }
 
-func withListReaders(rows []Spec) []Spec {
-	readers := map[string]*listReader{
-		"smembers": {"scard", readMembers}, "hgetall": {"hlen", readFields}, "hkeys": {"hlen", readFields}, "hvals": {"hlen", readFields},
-		"lrange": {"llen", readRange}, "zrange": {"zcard", readRange}, "zrevrange": {"zcard", readRange},
-		"zrangebyscore": {"zcard", readRange}, "zrevrangebyscore": {"zcard", readRange},
-	}
-	for i := range rows {
-		rows[i].list = readers[rows[i].Name]
-	}
-	return rows
-}
-
 // isLongList reports whether so many elements are read in parts.
 func (t *Tx) isLongList(elements int) bool {
 	return elements >= longList || elements >= fewElements && (t.hasLongReply || t.LargeAnswer())

@@ -21,7 +21,7 @@ func (t *Tx) lookUpSources(q *Request) {
 		t.Trim()
 		exists := t.lookUpSource(q, key)
 		t.Reads.Note(exists)
-		if exists || !t.TellsOf(MissEvents) || q.Name == "object" {
+		if exists || !t.TellsOf(MissEvents) || q.Has(NoMissEvent) {
 			continue
 		}
 		for channel, message := range EventMessages(t.TellsOf, key, "keymiss") {
@@ -37,27 +37,38 @@ func (t *Tx) lookUpSource(q *Request, key []byte) (exists bool) {
 	return t.ExpectValue(key)
 }
 
-// sourceKeys returns the keys that Redis looks up for reading.
+// Sources says which keys Redis looks up for reading. They count as hits or misses.
+type Sources uint8
+
+const (
+	usualSources Sources = iota // all keys of a command that is ReadOnly and no Script, and none of any other
+	NoSources
+	FirstSource
+	LaterSources // all keys but the first
+	AllSources
+	OldValue // the key of a SET with the option GET
+)
+
+// sourceKeys returns the keys that Sources names.
 func (q *Request) sourceKeys() [][]byte {
-	if q.Has(ReadOnly) && q.Keys == OneKey {
+	switch q.Sources {
+	case usualSources:
+		if q.Has(ReadOnly) && q.Keys == OneKey {
+			return q.Args[:1]
+		}
+		if q.Has(ReadOnly) && !q.Has(Script) {
+			return q.KeyArgs()
+		}
+	case FirstSource:
 		return q.Args[:1]
-	}
-	switch q.Name {
-	case "memory":
-		return nil
-	case "pfmerge":
-		return q.Args
-	case "getset", "getdel", "getex", "copy", "sort", "georadius", "georadiusbymember":
-		return q.Args[:1]
-	case "sunionstore", "sinterstore", "sdiffstore", "zunionstore", "zinterstore", "zdiffstore", "zrangestore", "geosearchstore", "bitop":
+	case LaterSources:
 		return q.KeyArgs()[1:]
-	case "set":
+	case AllSources:
+		return q.Args
+	case OldValue:
 		if q.setReturnsOld() {
 			return q.Args[:1]
 		}
-	}
-	if q.Has(ReadOnly) && !q.Has(Script) {
-		return q.KeyArgs()
 	}
 	return nil
 }

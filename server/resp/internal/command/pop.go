@@ -14,10 +14,7 @@ import (
 
 // This file has what the pops of lists and sorted sets share. Those that begin with b can wait, but not in transactions and scripts.
 
-// waits are the flags of a pop that can wait.
-const waits = Write | Blocking
-
-// butLast are its keys.
+// butLast are the keys of a pop that can wait.
 var butLast = KeyRange{1, -2, 1}
 
 // ForEver is the time limit of those who have set none.

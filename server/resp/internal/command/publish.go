@@ -9,8 +9,10 @@ import (
 
 func publishCommands() []Spec {
 	return []Spec{
-		{Name: "publish", Arity: 3, Flags: PubSub | Stale | Fast | MayReplicate, Permits: mayPublish, Run: runPublish(false), Summary: "Posts a message to a channel."},
-		{Name: "spublish", Arity: 3, Flags: PubSub | Stale | Fast | MayReplicate, Permits: mayPublish, Run: runPublish(true), Summary: "Posts a message to a shard channel."},
+		{Name: "publish", Arity: 3, Summary: "Sends a message to the subscribers of a channel.",
+			Flags: PubSub | Stale | Fast | MayReplicate, Run: runPublish(false), Permits: mayPublish},
+		{Name: "spublish", Arity: 3, Summary: "Sends a message to the subscribers of a shard channel.",
+			Flags: PubSub | Stale | Fast | MayReplicate, ShardChannels: OneKey, KeyFlags: "not_key", Run: runPublish(true), Permits: mayPublish},
 	}
 }
 

@@ -91,7 +91,7 @@ func (q Request) AppendKeyArgs(list [][]byte) [][]byte {
 
 // StoreOption returns the key in the last STORE or STOREDIST option of SORT and GEORADIUS. KeyArgs does not have it.
 func (q Request) StoreOption() (key []byte, found bool) {
-	if !slices.Contains([]string{"sort", "georadius", "georadiusbymember"}, q.Name) {
+	if !q.Has(StoreOption) {
 		return nil, false
 	}
 	required := -q.Arity - 1

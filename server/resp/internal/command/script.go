@@ -19,12 +19,24 @@ import (
 
 func scriptCommands() []Spec {
 	return []Spec{
-		{Name: "eval", Arity: -3, Flags: NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: evalBy(Client.ScriptOfText), Summary: "Executes a Lua script."},
-		{Name: "eval_ro", Arity: -3, Flags: ReadOnly | NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: evalBy(Client.ScriptOfText), Summary: "Executes a Lua script that does not write."},
-		{Name: "evalsha", Arity: -3, Flags: NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: evalBy(Client.ScriptOfSHA), Summary: "Executes a Lua script by its SHA-1."},
-		{Name: "evalsha_ro", Arity: -3, Flags: ReadOnly | NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: evalBy(Client.ScriptOfSHA), Summary: "Executes a Lua script by its SHA-1 that does not write."},
-		{Name: "fcall", Arity: -3, Flags: NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: runCallFunction, Summary: "Calls a function."},
-		{Name: "fcall_ro", Arity: -3, Flags: ReadOnly | NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, Run: runCallFunction, Summary: "Calls a function that does not write."},
+		{Name: "eval", Arity: -3, Summary: "Runs the text of a Lua script.",
+			Flags: NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, KeyFlags: "RW access update", Program: ScriptText,
+			Run: evalBy(Client.ScriptOfText)},
+		{Name: "eval_ro", Arity: -3, Summary: "Is EVAL for a script that only reads.",
+			Flags: ReadOnly | NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, KeyFlags: "RO access", Program: ScriptText,
+			Run: evalBy(Client.ScriptOfText)},
+		{Name: "evalsha", Arity: -3, Summary: "Runs a cached script, given its SHA-1.",
+			Flags: NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, KeyFlags: "RW access update", Program: ScriptSHA,
+			Run: evalBy(Client.ScriptOfSHA)},
+		{Name: "evalsha_ro", Arity: -3, Summary: "Is EVALSHA for a script that only reads.",
+			Flags: ReadOnly | NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, KeyFlags: "RO access", Program: ScriptSHA,
+			Run: evalBy(Client.ScriptOfSHA)},
+		{Name: "fcall", Arity: -3, Summary: "Runs a function of a loaded library.",
+			Flags: NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, KeyFlags: "RW access update", Program: FunctionName,
+			Run: runCallFunction},
+		{Name: "fcall_ro", Arity: -3, Summary: "Is FCALL for a function that only reads.",
+			Flags: ReadOnly | NoScript | Stale | SkipMonitor | Script | MovableKeys, Counted: 2, KeyFlags: "RO access", Program: FunctionName,
+			Run: runCallFunction},
 	}
 }
 
@@ -174,7 +186,7 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 	case h.guard.redirects(cmd):
 		h.redirected = true
 		return nil, h.guard.rules.Moved
-	case cmd.Name == "readonly", cmd.Name == "readwrite": // they do not outlast the script, which can read any key
+	case cmd.Has(IgnoredInScripts): // READONLY and READWRITE would not outlast the script, which can read any key
 		r.OK()
 	default:
 		if err := h.guard.admit(q); err != nil {

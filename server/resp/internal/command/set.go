@@ -12,19 +12,45 @@ import (
 )
 
 func setCommands() []Spec {
-	return withElements(collection.Set, []Spec{
-		{Name: "spop", Flags: TakesCount},
-		{Name: "srandmember", check: checkRandom},
-		{Name: "sscan", Arity: -3, Op: opScan},
-		{Name: "smove", Arity: 4, Flags: Write | Fast, Keys: twoKeys, Run: runMoveMember, Summary: "Moves a member from one set to another."},
-		{Name: "sunion", Arity: -2, Flags: combining, Keys: AllKeys, Run: runSets, Summary: "Returns the union of sets."},
-		{Name: "sinter", Arity: -2, Flags: combining, Keys: AllKeys, Run: runSets, Summary: "Returns the intersection of sets."},
-		{Name: "sdiff", Arity: -2, Flags: combining, Keys: AllKeys, Run: runSets, Summary: "Returns the difference of sets."},
-		{Name: "sunionstore", Arity: -3, Flags: combiningInto, Keys: AllKeys, Run: runSets, Summary: "Stores the union of sets."},
-		{Name: "sinterstore", Arity: -3, Flags: combiningInto, Keys: AllKeys, Run: runSets, Summary: "Stores the intersection of sets."},
-		{Name: "sdiffstore", Arity: -3, Flags: combiningInto, Keys: AllKeys, Run: runSets, Summary: "Stores the difference of sets."},
-		{Name: "sintercard", Arity: -3, Flags: movable, Counted: 1, Run: runSetCard, Summary: "Counts the members of the intersection of sets."},
-	})
+	return []Spec{
+		{Name: "sadd", Arity: -3, ACL: "set", Summary: "Puts members into a set, and counts the new ones.",
+			Flags: Write | DenyOOM | Fast | plainAnswer, Keys: OneKey, KeyFlags: "RW insert", Claim: claimElements, Op: opElements},
+		{Name: "scard", Arity: 2, ACL: "set", Summary: "Counts the members of a set.",
+			Flags: ReadOnly | Fast | plainAnswer, Keys: OneKey, KeyFlags: "RO", Op: opElements, Lookup: LookUpElements},
+		{Name: "sdiff", Arity: -2, ACL: "set", Summary: "Lists the members of the first set that no other one has.",
+			Flags: ReadOnly | MayBeLong, Keys: AllKeys, KeyFlags: "RO access", Tips: "nondeterministic_output_order", Run: runSets},
+		{Name: "sdiffstore", Arity: -3, ACL: "set", Summary: "Stores the result of SDIFF.",
+			Flags: Write | DenyOOM | MayBeLong, Keys: AllKeys, KeyFlags: "OW update, RO access", Sources: LaterSources, Claim: claimAnySize, Run: runSets},
+		{Name: "sinter", Arity: -2, ACL: "set", Summary: "Lists the members that several sets share.",
+			Flags: ReadOnly | MayBeLong, Keys: AllKeys, KeyFlags: "RO access", Tips: "nondeterministic_output_order", Run: runSets},
+		{Name: "sintercard", Arity: -3, ACL: "set", Summary: "Counts the members that several sets share.",
+			Flags: ReadOnly | MovableKeys | MayBeLong, Counted: 1, KeyFlags: "RO access", Run: runSetCard},
+		{Name: "sinterstore", Arity: -3, ACL: "set", Summary: "Stores the result of SINTER.",
+			Flags: Write | DenyOOM | MayBeLong, Keys: AllKeys, KeyFlags: "OW update, RO access", Sources: LaterSources, Claim: claimAnySize, Run: runSets},
+		{Name: "sismember", Arity: 3, ACL: "set", Summary: "Checks whether a set has a member.",
+			Flags: ReadOnly | Fast | plainAnswer, Keys: OneKey, KeyFlags: "RO", Op: opElements, Lookup: LookUpElements},
+		{Name: "smembers", Arity: 2, ACL: "set", Summary: "Reads a whole set.",
+			Flags: ReadOnly | plainAnswer, Keys: OneKey, KeyFlags: "RO access", Tips: "nondeterministic_output_order", Op: opElements,
+			list: &listReader{"scard", readMembers}, Lookup: LookUpElements},
+		{Name: "smismember", Arity: -3, ACL: "set", Summary: "Checks which of some members a set has.",
+			Flags: ReadOnly | Fast | plainAnswer, Keys: OneKey, KeyFlags: "RO access", Op: opElements, Lookup: LookUpElements},
+		{Name: "smove", Arity: 4, ACL: "set", Summary: "Takes a member out of one set, and puts it into another.",
+			Flags: Write | Fast, Keys: twoKeys, KeyFlags: "RW access delete, RW insert", Sources: NoSources, Claim: ClaimRemoval, Run: runMoveMember},
+		{Name: "spop", Arity: -2, ACL: "set", Summary: "Takes random members out of a set.",
+			Flags: Write | Fast | TakesCount | plainAnswer, Keys: OneKey, KeyFlags: "RW access delete", Sources: NoSources, Claim: ClaimRemoval,
+			Tips: "nondeterministic_output", Op: opElements},
+		{Name: "srandmember", Arity: -2, ACL: "set", Summary: "Picks members of a set at random.",
+			Flags: ReadOnly | plainAnswer, Keys: OneKey, KeyFlags: "RO access", Tips: "nondeterministic_output", Op: opElements, check: checkRandom,
+			Lookup: LookUpElements},
+		{Name: "srem", Arity: -3, ACL: "set", Summary: "Takes given members out of a set.",
+			Flags: Write | Fast | plainAnswer, Keys: OneKey, KeyFlags: "RW delete", Claim: ClaimRemoval, Op: opElements},
+		{Name: "sscan", Arity: -3, ACL: "set", Summary: "Reads a set step by step, with a cursor.",
+			Flags: ReadOnly, Keys: OneKey, KeyFlags: "RO access", Tips: "nondeterministic_output", Op: opScan, Lookup: LookUpOperation},
+		{Name: "sunion", Arity: -2, ACL: "set", Summary: "Lists the members of several sets, each once.",
+			Flags: ReadOnly | MayBeLong, Keys: AllKeys, KeyFlags: "RO access", Tips: "nondeterministic_output_order", Run: runSets},
+		{Name: "sunionstore", Arity: -3, ACL: "set", Summary: "Stores the result of SUNION.",
+			Flags: Write | DenyOOM | MayBeLong, Keys: AllKeys, KeyFlags: "OW update, RO access", Sources: LaterSources, Claim: claimAnySize, Run: runSets},
+	}
 }
 
 // runMoveMember is SMOVE.

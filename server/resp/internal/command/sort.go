@@ -35,8 +35,11 @@ type sorting struct {
 
 func sortCommands() []Spec {
 	return []Spec{
-		{Name: "sort", Arity: -2, Flags: Write | DenyOOM | MovableKeys | HiddenKeys | MayBeLong, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set, and may store the result."},
-		{Name: "sort_ro", Arity: -2, Flags: ReadOnly | MovableKeys | HiddenKeys | MayBeLong, Keys: OneKey, Run: runSort, Summary: "Sorts the elements of a list, set or sorted set."},
+		{Name: "sort", Arity: -2, ACL: "set sortedset list dangerous", Summary: "Orders the elements of a list, set or sorted set, and may store them.",
+			Flags: Write | DenyOOM | MovableKeys | HiddenKeys | MayBeLong | StoreOption, Keys: OneKey, KeyFlags: "RO access",
+			optionKeys: []keySpec{{flags: readKey}, {flags: overwrittenKey}}, Sources: FirstSource, Claim: claimAnySize, Run: runSort},
+		{Name: "sort_ro", Arity: -2, ACL: "set sortedset list dangerous", Summary: "Is SORT without the option STORE.",
+			Flags: ReadOnly | MovableKeys | HiddenKeys | MayBeLong, Keys: OneKey, KeyFlags: "RO access", optionKeys: []keySpec{{flags: readKey}}, Run: runSort},
 	}
 }
 

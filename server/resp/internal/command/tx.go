@@ -75,7 +75,7 @@ func (t *Tx) Execute(q Request, r *wire.Reply) error {
 			return err
 		}
 		part, isRange := o.(op.GetRange)
-		replied := q.Name == "get" && t.replyLong(q.Args[0], r) || isRange && t.replyLongRange(part, r)
+		replied := q.Lookup == LookUpValue && t.replyLong(q.Args[0], r) || isRange && t.replyLongRange(part, r)
 		if replied {
 			return nil
 		}

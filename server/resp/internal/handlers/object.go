@@ -88,8 +88,7 @@ func (s *Server) CountsUses() bool { return s.cfg.Cluster.Map().Settings.Policy(
 
 // CountUses counts the keys of a command, unless it only inspects them.
 func (s *Server) CountUses(q command.Request) {
-	switch q.Name {
-	case "object", "memory", "type", "exists", "ttl", "pttl", "expiretime", "pexpiretime", "watch":
+	if q.Use == command.NoUse {
 		return
 	}
 	var few [4][]byte

@@ -121,7 +121,7 @@ func (j *hostedJob) commit(ctx context.Context) (answer jobAnswer) {
 func (j *hostedJob) loadFunctions(ctx context.Context) error {
 	for _, u := range j.units {
 		for q := range u.commands {
-			if q.Name == "fcall" || q.Name == "fcall_ro" {
+			if q.Program == command.FunctionName {
 				_, _, err := j.client.Function(ctx, string(q.Args[0]))
 				return err
 			}

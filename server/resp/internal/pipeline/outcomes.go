@@ -31,7 +31,7 @@ func (u *unit) effects() effects {
 		case q.Has(command.ReadOnly):
 		case q.Has(command.Script):
 			e = mayRead | mayWrite
-		case q.Has(command.Write | command.MayReplicate), q.Administers():
+		case q.Has(command.Write | command.MayReplicate), q.Is(command.Lasting):
 			return mayWrite
 		}
 	}

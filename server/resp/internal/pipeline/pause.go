@@ -33,7 +33,7 @@ func (b *batch) waitsFor(mode pause.Mode) bool {
 
 // PassesPause reports whether a command runs although all clients are paused. An operator must be able to log in and end the pause.
 func PassesPause(q command.Request) bool {
-	return q.Has(command.NoAuth) || q.FullName() == "client|unpause"
+	return q.Has(command.NoAuth) || q.Is(command.EndsPause)
 }
 
 func mayChangeData(q *command.Request) bool {

@@ -18,9 +18,9 @@ func (u *unit) readSet() readSet {
 	switch {
 	case u.op != nil:
 		return readSetOf(u.op)
-	case u.Name == "mset":
+	case u.Has(command.ReadsNothing):
 		return readsNothing
-	case u.Name == "del", u.Name == "unlink", u.Lookup == command.LookUpValues:
+	case u.Has(command.Deletes), u.Lookup == command.LookUpValues:
 		return readsItsRecords
 	}
 	return readsAnything

@@ -190,7 +190,7 @@ func (p *Pipeline) publish(units []unit) {
 		}
 		publishers = append(publishers, u)
 		messages = append(messages, pubsub.Message{
-			Shard: u.Name == "spublish", Channel: u.Args[0], Message: u.Args[1], Publisher: p.publisher.ID, Epoch: p.publisher.Epoch,
+			Shard: u.HasShardChannels(), Channel: u.Args[0], Message: u.Args[1], Publisher: p.publisher.ID, Epoch: p.publisher.Epoch,
 		})
 	}
 	for i, receivers := range p.front.Publish(p.session.Time.Connection(), messages...) {
