@@ -123,17 +123,15 @@ func TestAmbiguousCellsAreNotGuessed(t *testing.T) {
 
 func TestWholeValuesAndEncodings(t *testing.T) {
 	t.Parallel()
-	const guess = "read as Windows-1252"
 	var whole reconcile.Format
+	western := fields("x")
+	western.Encoding = "windows-1252"
 	polish := fields("x")
 	polish.Encoding = "windows-1250"
 	checkFiles(t, map[string]fileCase{
 		"a price":               {[]string{"a", "12.5", "b", "3"}, "key,value\na,12.50\nb,3.10\n", whole, "b different 3.10", ""},
 		"an export is exact":    {[]string{"a", "1.1"}, `{"key":"a","value":"1.10"}`, whole, "a different 1.10", ""},
-		"Windows-1252":          {[]string{"ö", `{"x":"Söder"}`}, "key,x\n\xf6,S\xf6der\n", fields("x"), "", guess},
-		"the same bytes":        {[]string{"\xf6", "S\xf6der"}, "key,value\n\xf6,S\xf6der\n", whole, "", guess},
-		"other bytes":           {[]string{"a", "{\"x\":\"S\xe4der\"}"}, "key,x\na,S\xf6der\n", fields("x"), `is "Söder", and the record has "Säder"`, guess},
-		"a wrong guess":         {[]string{"a", `{"x":"Wałęsa"}`}, "key,x\na,Wa\xb3\xeasa\n", fields("x"), "--encoding", guess},
+		"Windows-1252":          {[]string{"ö", `{"x":"Söder"}`}, "key,x\n\xf6,S\xf6der\n", western, "", ""},
 		"its flag":              {[]string{"a", `{"x":"Wałęsa"}`}, "key,x\na,Wa\xb3\xeasa\n", polish, "", ""},
 		"no guess":              {[]string{"a", `{"x":"Иван"}`}, "key,x\na,\xc8\xe2\xe0\xed\n", fields("x"), "--encoding", ""},
 		"no guess of a key":     {[]string{"Иван", ""}, "key,value\n\xc8\xe2\xe0\xed,\n", whole, "--encoding", ""},

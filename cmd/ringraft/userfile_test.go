@@ -36,14 +36,20 @@ func TestCommandsReadFilesAsPeopleSaveThem(t *testing.T) {
 	s.Run(t, "import", list).Check(t, console.ExitDone, "10 lines done, 2 records stored, 0 lines failed\n", "")
 	s.Run(t, "import", list, "--skip", "5").Check(t, console.ExitDone, "10 lines done, 1 records stored, 0 lines failed\n", "")
 	s.Run(t, "get", "n/a").Check(t, console.ExitDone, "Söder", "")
-	for _, with := range []string{list, file("LIST.CSV", "Key;Value\rn/a;S\xf6der\rn/b;\r"), file("list.txt", "key\tvalue\nn/a\tSöder\nn/b\t\n")} {
+	for _, with := range []string{list, file("LIST.CSV", "Key;Value\rn/a;Söder\rn/b;\r"), file("list.txt", "key\tvalue\nn/a\tSöder\nn/b\t\n")} {
 		s.Run(t, "reconcile", "n/", "--whole-keys", "--with", with).Check(t, console.ExitDone, "", "differences: 0; records here: 2, there: 2")
 	}
 	s.RunWith(t, savedByPowerShell(t, `{"key":"a","value":"Söder"}`), "reconcile", "n/", "--with", "-").Check(t, console.ExitCondition, "missing there\tn/b\t\t-\n", "differences: 1")
 
 	table := file("prices.csv", "sep=;\nKey;Value;TTL\np/a;1234;1h\np/b;\xa35;\nThe end\n")
-	s.Run(t, "import", table).Check(t, console.ExitFailed, "5 lines done, 2 records stored, 1 lines failed\n", "--footer")
-	s.Run(t, "import", table, "--footer", "1", "--merge").Check(t, console.ExitDone, "4 lines done, 2 records stored, 0 lines failed\n", "line 4 is not UTF-8")
+	late := file("late.csv", "key,value\np/a,1\n"+strings.Repeat("\n", 100_000)+"p/b,\xa35\n")
+	s.Run(t, "import", late, "--merge", "--may-evict").Check(t, console.ExitUsage, "", "nothing was stored: line 100003 is not UTF-8")
+	s.Run(t, "import", table).Check(t, console.ExitUsage, "", "--encoding")
+	s.RunWith(t, "key,value\np/a,1\np/b,\xa35\n", "import", "-", "--format", "csv").Check(t, console.ExitUsage, "0 lines done, 0 records stored, 0 lines failed\n", "--encoding")
+	s.Run(t, "reconcile", "p/", "--whole-keys", "--with", table).Check(t, console.ExitUsage, "", "--encoding")
+	s.Run(t, "scan", "p/").Check(t, console.ExitDone, "", "")
+	s.Run(t, "import", table, "--encoding", "windows-1252").Check(t, console.ExitFailed, "5 lines done, 2 records stored, 1 lines failed\n", "--footer")
+	s.Run(t, "import", table, "--encoding", "windows-1252", "--footer", "1", "--merge").Check(t, console.ExitDone, "4 lines done, 2 records stored, 0 lines failed\n", "")
 	s.Run(t, "get", "p/b").Check(t, console.ExitDone, "£5", "")
 	s.Run(t, "import", file("a.csv", "key,value,tll\n")).Check(t, console.ExitUsage, "0 lines done, 0 records stored, 0 lines failed\n", `has the column "tll"`)
 	s.Run(t, "import", file("a.csv", "key,note,value\nk,x,v\n"), "--ignore-other-columns").Check(t, console.ExitDone, "2 lines done, 1 records stored, 0 lines failed\n", "")

@@ -8,8 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/ringraft/ringraft/internal/text/textfile"
 )
 
 // This file collects the directives of all sources in Redis's order: the file, standard input, the arguments.
@@ -162,8 +161,7 @@ func parseFile(path string, split splitter) ([]directive, error) {
 
 // parse decodes only text with a byte order mark. Other bytes stay, because they may be part of a password.
 func parse(source string, in io.Reader, split splitter) ([]directive, error) {
-	decoded := transform.NewReader(in, unicode.BOMOverride(transform.Nop))
-	content, err := io.ReadAll(io.LimitReader(decoded, maxFileSize+1))
+	content, err := io.ReadAll(io.LimitReader(textfile.Decode(in), maxFileSize+1))
 	if err != nil {
 		return nil, err
 	}

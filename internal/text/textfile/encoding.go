@@ -2,20 +2,26 @@ package textfile
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"io"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
+	"golang.org/x/text/transform"
+
+	"github.com/ringraft/ringraft/internal/op"
 )
 
-// EncodingAdvice ends an error about text that could not be decoded.
-const EncodingAdvice = "name the file's encoding with --encoding, such as windows-1252, windows-1250 or shift_jis"
+// Decode returns the text of a file in UTF-8 if it has a byte order mark, and otherwise its bytes. It is for files with passwords and
+// keys, which may have any bytes. Other files need [NewReader].
+func Decode(in io.Reader) io.Reader {
+	return transform.NewReader(in, unicode.BOMOverride(transform.Nop))
+}
 
 // CheckEncoding refuses a name that neither browsers nor IANA know. "" is no name, and is allowed.
 func CheckEncoding(name string) error {
@@ -24,10 +30,10 @@ func CheckEncoding(name string) error {
 }
 
 func encodingOf(name string) (encoding.Encoding, error) {
-	if name == "" {
-		return nil, nil
+	if strings.EqualFold(name, "utf-32") { // neither index has it
+		return utf32WithMark, nil
 	}
-	for _, spelling := range []string{name, strings.ReplaceAll(name, "-", "")} { // latin-1
+	for _, spelling := range []string{cmp.Or(name, "utf-8"), strings.ReplaceAll(name, "-", "")} { // latin-1
 		if found, err := htmlindex.Get(spelling); err == nil && found != encoding.Replacement {
 			return found, nil
 		}
@@ -38,28 +44,31 @@ func encodingOf(name string) (encoding.Encoding, error) {
 	return nil, fmt.Errorf("--encoding is %.64q; it must be a name such as utf-8, utf-16le, windows-1252, iso-8859-2, cp850 or shift_jis", name)
 }
 
-// encodingAt returns the encoding that the first four bytes of a file show, or nil. mark is the length of the byte order mark.
-func encodingAt(head []byte) (found encoding.Encoding, mark int) {
-	little, big := unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-	switch text := string(head); {
-	case strings.HasPrefix(text, "\xef\xbb\xbf"):
-		return unicode.UTF8, 3
-	case text == "\xff\xfe\x00\x00":
-		return utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM), 4
-	case text == "\x00\x00\xfe\xff":
-		return utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM), 4
-	case strings.HasPrefix(text, "\xff\xfe"):
-		return little, 2
-	case strings.HasPrefix(text, "\xfe\xff"):
-		return big, 2
-	case len(head) < 4 || bytes.Count(head, []byte{0}) != 2:
-	case head[1] == 0 && head[3] == 0:
-		return little, 0
-	case head[0] == 0 && head[2] == 0:
-		return big, 0
+var utf32WithMark = utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)
+
+// decoderOf returns a decoder for which a byte order mark wins over the encoding.
+func decoderOf(e encoding.Encoding) transform.Transformer {
+	switch e {
+	case unicode.UTF8: // its decoder would hide invalid bytes
+		return unicode.BOMOverride(transform.Nop)
+	case utf32WithMark: // its mark begins with that of UTF-16
+		return e.NewDecoder()
 	}
-	return nil, 0
+	return unicode.BOMOverride(e.NewDecoder())
 }
+
+// EncodingError says that a line is no text in the encoding of its file. It matches op.ErrRefused.
+type EncodingError struct {
+	Line     int64
+	Encoding string
+}
+
+func (e *EncodingError) Error() string {
+	return fmt.Sprintf("line %d is not %s; save the file as UTF-8, or name its encoding with --encoding, such as windows-1252, utf-16le or shift_jis",
+		e.Line, e.Encoding)
+}
+
+func (e *EncodingError) Unwrap() error { return op.ErrRefused }
 
 // refuseBinary names the kinds of files that are often given in place of text.
 func refuseBinary(head []byte) error {
@@ -75,31 +84,4 @@ func refuseBinary(head []byte) error {
 		}
 	}
 	return nil
-}
-
-// maxAccents is how many letters beyond ASCII follow each other in Western text. Longer runs are Cyrillic, Greek, Japanese or no text.
-const maxAccents = 3
-
-// FromWindows1252 returns text in UTF-8. If it does not look like Windows-1252, it returns text as it is, and false.
-func FromWindows1252(text []byte) (_ []byte, ok bool) {
-	decoded, run := make([]byte, 0, len(text)+len(text)/8), 0
-	for _, c := range text {
-		if run++; c < utf8.RuneSelf {
-			run = 0
-		}
-		r := charmap.Windows1252.DecodeByte(c)
-		if r == utf8.RuneError || run > maxAccents {
-			return text, false
-		}
-		decoded = utf8.AppendRune(decoded, r)
-	}
-	return decoded, true
-}
-
-// ToWindows1252 is the inverse of [FromWindows1252]. Text that has no such form stays as it is.
-func ToWindows1252(text string) string {
-	if encoded, err := charmap.Windows1252.NewEncoder().String(text); err == nil {
-		return encoded
-	}
-	return text
 }

@@ -30,36 +30,50 @@ func TestFilesBecomeUTF8(t *testing.T) {
 	t.Parallel()
 	const text = "key,name\r\na,Söder €\r\n"
 	long := strings.Repeat("€", 50_000)
-	for name, c := range map[string]struct{ file, encoding, want, note string }{
-		"UTF-8":                  {file: text, want: text},
-		"byte order mark":        {file: "\ufeff" + text, want: text},
-		"UTF-16":                 {file: encoded(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), text), want: text},
-		"UTF-16, big-endian":     {file: encoded(unicode.UTF16(unicode.BigEndian, unicode.UseBOM), text), want: text},
-		"UTF-16 without a mark":  {file: encoded(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), text), want: text},
-		"UTF-32":                 {file: encoded(utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), text), want: text},
-		"Windows-1252":           {file: encoded(charmap.Windows1252, text), want: text, note: "line 2 is not UTF-8"},
-		"a named encoding":       {file: encoded(charmap.Windows1250, "Łódź"), encoding: "windows-1250", want: "Łódź"},
-		"a code page of DOS":     {file: encoded(charmap.CodePage850, "Söder"), encoding: "cp850", want: "Söder"},
-		"Japanese":               {file: encoded(japanese.ShiftJIS, "振込"), encoding: "Shift_JIS", want: "振込"},
-		"a mark wins":            {file: "\ufeff" + text, encoding: "latin-1", want: text},
-		"a byte without meaning": {file: "a\x81", encoding: "windows-1252", want: "a\xff"},
-		"Cyrillic is no guess":   {file: encoded(charmap.Windows1251, "Иван"), want: "\xc8\xe2\xe0\xed"},
-		"damaged UTF-8":          {file: "ö\n\xf6\n", want: "ö\n\xf6\n"},
-		"UTF-8 after a guess":    {file: "\xf6\nö\n", want: "ö\nö\n", note: "line 1 is not UTF-8"},
-		"no guess if named":      {file: "\xf6", encoding: "utf-8", want: "\xf6"},
-		"a long line":            {file: long, want: long},
-		"CR":                     {file: "a\rb\r\"c\nd\"\r", want: "a\nb\n\"c\nd\"\n"},
-		"CR as data":             {file: "\"a\rb\"\n\"c\rd\"\n", want: "\"a\rb\"\n\"c\rd\"\n"},
-		"empty":                  {},
+	for name, c := range map[string]struct{ file, encoding, want string }{
+		"UTF-8":                 {file: text, want: text},
+		"byte order mark":       {file: "\ufeff" + text, want: text},
+		"UTF-16":                {file: encoded(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), text), want: text},
+		"UTF-16, big-endian":    {file: encoded(unicode.UTF16(unicode.BigEndian, unicode.UseBOM), text), want: text},
+		"UTF-16 without a mark": {file: encoded(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), text), encoding: "utf-16le", want: text},
+		"UTF-32":                {file: encoded(utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), text), encoding: "utf-32", want: text},
+		"Windows-1252":          {file: encoded(charmap.Windows1252, text), encoding: "windows-1252", want: text},
+		"a named encoding":      {file: encoded(charmap.Windows1250, "Łódź"), encoding: "windows-1250", want: "Łódź"},
+		"a code page of DOS":    {file: encoded(charmap.CodePage850, "Söder"), encoding: "cp850", want: "Söder"},
+		"Japanese":              {file: encoded(japanese.ShiftJIS, "振込"), encoding: "Shift_JIS", want: "振込"},
+		"a mark wins":           {file: "\ufeff" + text, encoding: "latin-1", want: text},
+		"a long line":           {file: long, want: long},
+		"CR":                    {file: "a\rb\r\"c\nd\"\r", want: "a\nb\n\"c\nd\"\n"},
+		"CR as data":            {file: "\"a\rb\"\n\"c\rd\"\n", want: "\"a\rb\"\n\"c\rd\"\n"},
+		"empty":                 {},
 	} {
 		var file io.Reader = strings.NewReader(c.file)
 		if len(c.file) < 100 {
 			file = iotest.OneByteReader(file)
 		}
-		note := ""
-		got, err := io.ReadAll(textfile.NewReader(file, c.encoding, func(text string) { note += text }))
-		if string(got) != c.want || err != nil || !strings.HasPrefix(note, c.note) || c.note == "" && note != "" {
-			t.Errorf("%s: %.80q, %v, note %q; want %.80q, note %q", name, got, err, note, c.want, c.note)
+		got, err := io.ReadAll(textfile.NewReader(file, c.encoding))
+		if string(got) != c.want || err != nil {
+			t.Errorf("%s: %.80q, %v; want %.80q", name, got, err, c.want)
+		}
+	}
+}
+
+func TestOtherBytesNameTheFlag(t *testing.T) {
+	t.Parallel()
+	many := strings.Repeat("ö\n", 30_000)
+	for name, c := range map[string]struct{ file, encoding, before, want string }{
+		"Windows-1252":           {file: "a\nS\xf6der\n", want: "line 2 is not UTF-8"},
+		"after a mark":           {file: "\ufeffö\n\xf6\n", want: "line 2 is not UTF-8"},
+		"the wrong name":         {file: "\xf6", encoding: "utf-8", want: "line 1 is not utf-8"},
+		"a byte without meaning": {file: "a\x81", encoding: "windows-1252", want: "line 1 is not windows-1252"},
+		"UTF-16 without a mark":  {file: "a\x00\n\x00", want: "line 1 is not UTF-8"},
+		"UTF-32":                 {file: encoded(utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), "a\n"), want: "line 1 is not UTF-8"},
+		"far from the beginning": {file: many + "\xf6\nb\n", before: many, want: "line 30001 is not UTF-8"},
+	} {
+		got, err := io.ReadAll(textfile.NewReader(strings.NewReader(c.file), c.encoding))
+		text := fmt.Sprint(err)
+		if string(got) != c.before || !strings.HasPrefix(text, c.want) || !strings.Contains(text, "--encoding") {
+			t.Errorf("%s: %.80q, %v; want %.80q, %s", name, got, err, c.before, c.want)
 		}
 	}
 }
@@ -67,7 +81,7 @@ func TestFilesBecomeUTF8(t *testing.T) {
 func TestOtherKindsOfFilesAreNamed(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]string{"PK\x03\x04…": "save it as CSV", "\x1f\x8b\x08\x00": "gunzip", "%PDF-1.7": "PDF"} {
-		if _, err := io.ReadAll(textfile.NewReader(strings.NewReader(file), "", nil)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := io.ReadAll(textfile.NewReader(strings.NewReader(file), "")); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v; want %q", file, err, want)
 		}
 	}
@@ -114,7 +128,7 @@ func TestObjects(t *testing.T) {
 // readTable returns the columns key and amount of each row, or the first error.
 func readTable(file string, layout textfile.Layout) string {
 	layout.MaxRow = 1000
-	table, err := textfile.OpenTable(textfile.NewReader(strings.NewReader(file), "", nil), layout, []string{"key"}, []string{"amount"})
+	table, err := textfile.OpenTable(textfile.NewReader(strings.NewReader(file), ""), layout, []string{"key"}, []string{"amount"})
 	if err != nil {
 		return err.Error()
 	}
@@ -198,7 +212,7 @@ func FuzzReaders(f *testing.F) {
 		readTable(file, textfile.Layout{Footer: len(file) % 2})
 		readTable(file, textfile.Layout{Columns: []string{"key", "amount"}})
 		objects, last := 0, int64(0)
-		for o, err := range textfile.Objects(textfile.NewReader(strings.NewReader(file), "", nil), 20) {
+		for o, err := range textfile.Objects(textfile.NewReader(strings.NewReader(file), ""), 20) {
 			if objects++; err == nil && (o.Lines < last || objects > 2*len(file)+2) {
 				t.Fatalf("object %d has passed %d lines, after %d", objects, o.Lines, last)
 			}

@@ -172,11 +172,15 @@ func TestServerRefusesFiles(t *testing.T) {
 func TestAConfigFileMayBeSavedByAnyEditor(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
-		"BOM and CRLF": "\ufeffid: n1\r\n", "Windows-1252": "# Gr\xf6\xdfe\nid: n1\n", "UTF-16": "\xff\xfei\x00d\x00:\x00 \x00n\x001\x00", "markers": "---\nid: n1\n---\n",
+		"BOM and CRLF": "\ufeffid: n1\r\n", "CR": "# Größe\rid: n1\r", "UTF-16": "\xff\xfei\x00d\x00:\x00 \x00n\x001\x00", "markers": "---\nid: n1\n---\n",
 	} {
 		if got, err := configfile.Parse([]byte(text)); err != nil || len(got) != 1 || got[0].Flag != "id" || got[0].Value != "n1" {
 			t.Errorf("%s: %+v, %v; want the id n1", name, got, err)
 		}
+	}
+	_, err := configfile.Parse([]byte("id: n1\n# Gr\xf6\xdfe\n"))
+	if want := "line 2 is not UTF-8; save the file as UTF-8"; fmt.Sprint(err) != want {
+		t.Errorf("Windows-1252: %v; want %s", err, want)
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"io"
 	"reflect"
 	"time"
-	"unicode/utf8"
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/media"
@@ -21,7 +20,6 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/internal/sys/strictjson"
 	"github.com/ringraft/ringraft/internal/text/document"
-	"github.com/ringraft/ringraft/internal/text/textfile"
 	"github.com/ringraft/ringraft/server/transfer"
 )
 
@@ -179,8 +177,6 @@ func DecodeJSON(text []byte, v any) error {
 	switch {
 	case err == nil:
 		return nil
-	case !utf8.Valid(text):
-		return fmt.Errorf("%w; %s", err, textfile.EncodingAdvice)
 	case bytes.Contains(text, []byte(`"System.`)), bytes.Contains(text, []byte(`"@{`)):
 		return fmt.Errorf("%w; PowerShell turns deep objects into strings, unless ConvertTo-Json gets -Depth 10", err)
 	}
