@@ -6,11 +6,12 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
-	"github.com/ringraft/ringraft/internal/sys/pace"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -109,7 +110,7 @@ type inside struct {
 	caller  *Caller
 	here    node
 	started tasks.Group // started calls that make further attempts
-	watches pace.Pace
+	watches *rate.Limiter
 }
 
 // Within returns a caller for the fronts of a node and for its coordinator. If a group has no room
@@ -120,7 +121,7 @@ func Within(host Host, timeout time.Duration) *Caller {
 		RequestTimeout: timeout, AttemptTimeout: silentTime, SessionTTL: sessionTTL, Backoff: backoff.Backoff{Min: 10 * time.Millisecond, Max: 200 * time.Millisecond},
 	})
 	c.over = op.Unavailable("%s is stopping", host.ID())
-	c.inside = &inside{Host: host, caller: c, started: tasks.Group{Max: maxStarted}}
+	c.inside = &inside{Host: host, caller: c, started: tasks.Group{Max: maxStarted}, watches: rate.NewLimiter(watchRate, watchBurst)}
 	c.inside.guide, _ = host.(guide)
 	c.inside.here = &localNode{sibling{c.inside, host.ID()}}
 	c.network = c.inside
@@ -150,10 +151,13 @@ func (in *inside) close() { _ = in.started.Close(context.Background()) } // the 
 // the node to others, however many there are. Then each answer has more events.
 const watchRate = 2000
 
+// watchBurst is how many of them need no pause.
+const watchBurst = 5
+
 // PaceWatch pauses a watch after an answer with events, if the caller is in a node.
 func (c *Caller) PaceWatch(ctx context.Context) {
 	if c.inside != nil {
-		c.inside.watches.Wait(ctx, 1, watchRate)
+		_ = c.inside.watches.Wait(ctx) // the watch ends with ctx
 	}
 }
 

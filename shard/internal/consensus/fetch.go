@@ -304,6 +304,6 @@ func (p *partReader) next() (err error) {
 	p.rest = answer.Part
 	p.offset += int64(len(p.rest))
 	pace := &f.host.snapshots
-	pace.pace.Wait(f.ctx, len(p.rest), max(pace.perSecond(), float64(pace.hurried())))
+	tasks.Throttle(f.ctx, &pace.pace, len(p.rest), max(pace.perSecond(), float64(pace.hurried())))
 	return f.ctx.Err()
 }

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"golang.org/x/time/rate"
 
-	"github.com/ringraft/ringraft/internal/sys/pace"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // moves sends snapshots to replicas that join: one at a time, at the speed of the setting move-rate. A voter that fell
 // behind does not wait for them and gets its snapshot at full speed, since its group has fewer copies until then.
 type moves struct {
-	pace      pace.Pace
+	pace      rate.Limiter
 	perSecond func() int64
 	turn      chan struct{} // is full while a snapshot is sent
 }
@@ -37,7 +37,7 @@ func (m *moves) send(ctx context.Context, snapshot io.Reader, send func(io.Reade
 		return ctx.Err()
 	}
 	return send(pacedReader{snapshot, func(n int) error {
-		m.pace.Wait(ctx, n, float64(m.perSecond()))
+		tasks.Throttle(ctx, &m.pace, n, float64(m.perSecond()))
 		return ctx.Err()
 	}})
 }
@@ -66,7 +66,7 @@ func (h *Host) Copy(ctx context.Context, s Captured, sink raft.SnapshotSink) err
 	return memory.persist(s, sink, func(n int) {
 		for isQueued && queue.Queued() && memory.speedup() == 1 && tasks.Pause(ctx, queuePause) {
 		}
-		h.moves.pace.Wait(ctx, copyCost*n, float64(h.moves.perSecond()))
+		tasks.Throttle(ctx, &h.moves.pace, copyCost*n, float64(h.moves.perSecond()))
 	})
 }
 

@@ -81,7 +81,9 @@ func TestCopiesTakeAThirdOfTheSpeedOfMoves(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const rate = 4 * leastPace
 		h := &Host{moves: moves{perSecond: func() int64 { return rate }}}
-		h.snapshots.pace.Reserve(100*leastPace, leastPace)
+		h.snapshots.pace.SetLimit(leastPace)
+		h.snapshots.pace.SetBurst(100 * leastPace)
+		h.snapshots.pace.ReserveN(time.Now(), 100*leastPace)
 		var sink countingSink
 		start := time.Now()
 		if err := h.Copy(t.Context(), blankSnapshot(5*rate), &sink); err != nil || sink.written != 5*rate || !sink.closed {

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"golang.org/x/time/rate"
 
-	"github.com/ringraft/ringraft/internal/sys/pace"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // A snapshot only has to keep ahead of the log. So its speed follows the node's writes, and not the size of the state.
@@ -31,7 +32,7 @@ type snapshotPace struct {
 	logs      growth       // of the replay cost
 	preserved preserved
 
-	pace        pace.Pace
+	pace        rate.Limiter
 	writing     atomic.Int32
 	written     atomic.Int64              // about how many bytes those have so far
 	urgentUntil atomic.Pointer[time.Time] // all snapshots hurry, since they share the pace
@@ -50,7 +51,7 @@ func (p *snapshotPace) persist(ctx context.Context, s raft.FSMSnapshot, state in
 			checked = now
 			p.noteUrgency(urgent())
 		}
-		p.pace.Wait(ctx, n, p.perSecond())
+		tasks.Throttle(ctx, &p.pace, n, p.perSecond())
 	})
 }
 

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/google/renameio/v2"
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/client"
@@ -180,23 +180,7 @@ func (cmd *Invocation) saveToken() error {
 	if cmd.Client == nil || path == "" || strings.HasPrefix(path, client.TokenPrefix) {
 		return nil
 	}
-	return Wrapf(replaceFile(path, cmd.Client.SessionToken()+"\n"), "--session-token")
-}
-
-// replaceFile writes a file, completely or not at all.
-func replaceFile(path, text string) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(text)
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name()) // the first error is the one to report
-	}
-	return err
+	return Wrapf(renameio.WriteFile(path, []byte(cmd.Client.SessionToken()+"\n"), 0o600, renameio.WithTempDir(filepath.Dir(path))), "--session-token")
 }
 
 // AnyNumber is the limit on arguments for a command that takes any number of them.

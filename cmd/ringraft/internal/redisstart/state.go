@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
+
+	"github.com/google/renameio/v2"
 )
 
 const stateFile = "redis-server.json"
@@ -99,15 +101,7 @@ func (s *state) save() error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return fmt.Errorf("creating the data directory: %w; make dir writable for user %d, or set RINGRAFT_DATA", err, os.Getuid())
 	}
-	path := filepath.Join(s.dir, stateFile)
-	next := path + ".next"
-	if err := os.WriteFile(next, encoded, 0o600); err != nil {
-		return err
-	}
-	if err := syncPath(next); err != nil {
-		return err
-	}
-	if err := os.Rename(next, path); err != nil {
+	if err := renameio.WriteFile(filepath.Join(s.dir, stateFile), encoded, 0o600, renameio.WithTempDir(s.dir)); err != nil {
 		return err
 	}
 	s.onDisk = encoded
