@@ -3,6 +3,8 @@ package redisconf
 import (
 	"fmt"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/redis/quoted"
 )
 
 // commandLine is [FILE] [--DIRECTIVE VALUE…]… [-].
@@ -22,7 +24,7 @@ func parseCommandLine(args []string) (commandLine, error) {
 		case arg == "-" && (len(line.options) == 0 || i == len(args)-1):
 			line.stdin = true
 		case strings.HasPrefix(arg, "--") && !line.needsValue():
-			words, err := splitWords(arg) // compose files have "--maxmemory 1gb" as one argument
+			words, err := quoted.Split[string](arg) // compose files have "--maxmemory 1gb" as one argument
 			if err != nil {
 				return line, fmt.Errorf("%s: %w", place, err)
 			}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/redis/quoted"
 )
 
 func load(content string, args ...string) (*Config, []User, error) {
@@ -149,17 +151,17 @@ func FuzzParse(f *testing.F) {
 	f.Add("file\n--save\n--port 1\n--\n-")
 	f.Fuzz(func(t *testing.T, content string) {
 		line, _ := parseCommandLine(strings.Split(content, "\n"))
-		file, _ := parse("fuzz", strings.NewReader(content), splitWords)
+		file, _ := parse("fuzz", strings.NewReader(content), quoted.Split)
 		acl, _ := parse("fuzz", strings.NewReader(content), splitACLLine)
 		for _, directives := range [][]directive{line.options, file, acl} {
 			c := Default()
 			_ = c.apply(directives)
 			_, _ = c.Users("")
 		}
-		quoted := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(content) + `"`
-		words, err := splitWords(quoted)
+		word := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(content) + `"`
+		words, err := quoted.Split[string](word)
 		if err != nil || !slices.Equal(words, []string{content}) {
-			t.Errorf("%q: got %q, %v", quoted, words, err)
+			t.Errorf("%q: got %q, %v", line, words, err)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/redis/quoted"
 	"github.com/ringraft/ringraft/internal/text/textfile"
 )
 
@@ -64,7 +65,7 @@ func (r *reader) readCommandLine(args []string, stdin io.Reader) error {
 		}
 	}
 	if line.stdin {
-		directives, err := parse("standard input", stdin, splitWords)
+		directives, err := parse("standard input", stdin, quoted.Split)
 		if err != nil {
 			return err
 		}
@@ -129,7 +130,7 @@ func (r *reader) readFile(path string) error {
 	if r.depth == maxDepth || r.files == maxFiles || len(r.directives) > maxDirectives {
 		return errors.New("too many includes; check whether a file includes itself")
 	}
-	directives, err := parseFile(path, splitWords)
+	directives, err := parseFile(path, quoted.Split)
 	if err != nil {
 		return err
 	}
@@ -171,7 +172,7 @@ func parse(source string, in io.Reader, split splitter) ([]directive, error) {
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content))
 	var directives []directive
 	for i, line := range strings.Split(text, "\n") {
-		line = strings.Trim(strings.TrimPrefix(line, "\uFEFF"), spaces) // joined files have several marks
+		line = strings.Trim(strings.TrimPrefix(line, "\uFEFF"), quoted.Spaces) // joined files have several marks
 		place := fmt.Sprintf("%s:%d", source, i+1)
 		if strings.ContainsRune(line, 0) {
 			return nil, fmt.Errorf("%s: the line has a zero byte; save the file as UTF-8", place)

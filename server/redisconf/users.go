@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/redis/quoted"
 )
 
 // This file turns requirepass, user and aclfile into arguments of ACL SETUSER.
@@ -101,7 +102,7 @@ func (c *Config) withPassword(users []User, password string) ([]User, error) {
 
 // userOf always adds a rule for channels. That makes the other rules mean exactly what they do in Redis.
 func (a *acl) userOf(d directive) (User, error) {
-	if len(d.args) == 0 || strings.ContainsAny(d.args[0], spaces+">") {
+	if len(d.args) == 0 || strings.ContainsAny(d.args[0], quoted.Spaces+">") {
 		return User{}, errors.New("it takes a name and rules, as separate words")
 	}
 	user := User{Name: d.args[0], Rules: []string{"reset", a.channels}, Place: d.place}

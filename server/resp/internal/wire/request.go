@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/redis/quoted"
 )
 
 // The parser of Redis commands. It checks each length before it takes memory for it.
@@ -280,8 +281,8 @@ func (r *Reader) inline() ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	args, ok := splitArgs(line)
-	if !ok {
+	args, err := quoted.Split[[]byte](string(line))
+	if err != nil {
 		return nil, breach("unbalanced quotes in request")
 	}
 	return args, nil

@@ -1,4 +1,8 @@
-package redisconf
+// Package quoted splits a line into words, with the quotes and escapes of Redis. Inline commands and redis.conf use it.
+//
+// In double quotes, \n, \r, \t, \b, \a and \xHH stand for a byte, and a backslash takes any other byte literally. In single quotes, only
+// \' is special.
+package quoted
 
 import (
 	"errors"
@@ -6,16 +10,16 @@ import (
 	"strings"
 )
 
-// This file splits a line into words, with the quotes and escapes of Redis.
-
-const spaces = " \t\r\n\v\f"
+// Spaces are the bytes between words.
+const Spaces = " \t\r\n\v\f"
 
 var errQuotes = errors.New("unbalanced quotes: close each quote, and put a space after it")
 
-func splitWords(line string) ([]string, error) {
-	var words []string
+// Split returns the words of a line. It fails if a quote is not closed, or if no space follows it.
+func Split[Word string | []byte](line string) ([]Word, error) {
+	var words []Word
 	for {
-		line = strings.TrimLeft(line, spaces)
+		line = strings.TrimLeft(line, Spaces)
 		if line == "" {
 			return words, nil
 		}
@@ -23,14 +27,14 @@ func splitWords(line string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		words = append(words, word)
+		words = append(words, Word(word))
 		line = rest
 	}
 }
 
 // cutWord returns the first word. A quote may open inside a word, and then ends it.
 func cutWord(line string) (word, rest string, err error) {
-	end := strings.IndexAny(line, spaces+`"'`)
+	end := strings.IndexAny(line, Spaces+`"'`)
 	if end < 0 {
 		return line, "", nil
 	}
@@ -51,7 +55,7 @@ func cutWord(line string) (word, rest string, err error) {
 	return string(text), rest[1:], nil
 }
 
-func isSpace(b byte) bool { return strings.IndexByte(spaces, b) >= 0 }
+func isSpace(b byte) bool { return strings.IndexByte(Spaces, b) >= 0 }
 
 // unescape returns the first byte of quoted text, and the length of its spelling.
 func unescape(text string, quote byte) (b byte, size int) {
