@@ -10,11 +10,11 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"os"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 )
 
 // sorter sorts records by slot, and within a slot by key. Records with the same key keep their order. What does not fit into the memory
@@ -24,10 +24,9 @@ type sorter struct {
 	memory int // bytes
 	dir    string
 
-	packed []byte // records, see pack
-	starts []int  // of the records in packed
-	file   *os.File
-	size   int64               // of the file
+	packed []byte              // records, see pack
+	starts []int               // of the records in packed
+	file   *tempfile.Spool     // nil until the first run
 	runs   []*io.SectionReader // of the file
 }
 
@@ -87,36 +86,36 @@ func (s *sorter) sort() {
 // spill writes the records in memory to the file, as a run.
 func (s *sorter) spill() error {
 	if s.file == nil {
-		f, err := os.CreateTemp(s.dir, "ringraft-reconcile-*")
+		f, err := tempfile.Create(s.dir, "ringraft-reconcile-")
 		if err != nil {
 			return err
 		}
-		s.file = f
-		_ = os.Remove(f.Name()) // so nothing remains if the process dies. Where open files cannot be removed, close does it
+		s.file = tempfile.NewSpool(f)
 	}
 	s.sort()
-	w := bufio.NewWriterSize(io.NewOffsetWriter(s.file, s.size), maxBuffer)
-	s.runs = append(s.runs, io.NewSectionReader(s.file, s.size, int64(len(s.packed))))
+	run := tempfile.Extent{Offset: s.file.Size(), Size: int64(len(s.packed))}
 	for _, at := range s.starts {
 		_, _, size := unpack(s.packed[at:])
-		if _, err := w.Write(s.packed[at : at+size]); err != nil {
-			return err
-		}
+		s.file.Append(s.packed[at : at+size])
 	}
-	s.size += int64(len(s.packed))
-	s.packed, s.starts = reuse.Empty(s.packed), reuse.Empty(s.starts)
-	return w.Flush()
+	s.runs = append(s.runs, s.file.Section(run))
+	s.packed = reuse.Empty(s.packed)
+	s.starts = reuse.Empty(s.starts)
+	return s.file.Flush()
 }
 
 // reset forgets all records.
 func (s *sorter) reset() {
-	s.packed, s.starts, s.runs, s.size = reuse.Empty(s.packed), reuse.Empty(s.starts), nil, 0
+	s.close()
+	s.packed = reuse.Empty(s.packed)
+	s.starts = reuse.Empty(s.starts)
+	s.runs = nil
 }
 
 func (s *sorter) close() {
 	if s.file != nil {
 		_ = s.file.Close() // it has nothing that anybody needs
-		_ = os.Remove(s.file.Name())
+		s.file = nil
 	}
 }
 

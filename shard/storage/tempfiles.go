@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"sync"
+
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 )
 
 // tempFileShare: a temporary file may take one in so many bytes of the free disk. Several can be growing at once.
@@ -17,17 +19,14 @@ func (d *Dir) TempFile(bytes int64) (*os.File, error) {
 	if bytes > d.Room().Writes/tempFileShare {
 		return nil, d.space.noTempRoom()
 	}
-	file, err := os.CreateTemp(d.path, "reply-*.tmp")
+	file, err := tempfile.Create(d.path, "reply-*.tmp")
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Remove(file.Name()); err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
 	if d.space.bound > 0 {
-		d.space.temporary.add(file)
+		d.space.temporary.add(file.File)
 	}
-	return file, nil
+	return file.File, nil
 }
 
 func (s *space) noTempRoom() error {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -45,7 +46,7 @@ type Conversion struct {
 }
 
 // Convert reads the whole backup. It stores the records in scratch, and holds one slot in memory at a time.
-func (r *Reader) Convert(hash op.Hash, scratch Scratch) (*Conversion, error) {
+func (r *Reader) Convert(hash op.Hash, scratch *tempfile.Spool) (*Conversion, error) {
 	c := &Conversion{Slots: make([]int64, op.Slots), spool: slotSpool{file: scratch}}
 	wallOffset := r.WallOffset - r.Shift.all
 	err := r.Each(func(_ uint16, records []op.Adopted) error {
@@ -58,12 +59,12 @@ func (r *Reader) Convert(hash op.Hash, scratch Scratch) (*Conversion, error) {
 			c.Compression.add(slot, &rec)
 			c.spool.add(slot, rec.AsStored())
 		}
-		return c.spool.err
+		return scratch.Flush()
 	}, func(_ uint64, group raftfsm.Contents) {
 		c.lastVersion = max(c.lastVersion, group.LastVersion)
 	})
 	c.Stranded.AnswersEnd = timeshift.Add(c.Stranded.AnswersEnd, wallOffset)
-	return c, cmp.Or(c.spool.err, err)
+	return c, cmp.Or(scratch.Flush(), err)
 }
 
 func (c *Conversion) newID() uint64 {

@@ -3,10 +3,9 @@ package backup
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
-	"io"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 )
 
 // chunkBytes is how much of a slot is buffered. All slots together take about 32 MiB.
@@ -15,30 +14,17 @@ const chunkBytes = 8 << 10
 // The head of a record has its length, and one more than the number of its dictionary or 0. Each has four bytes.
 const headBytes = 8
 
-// Scratch is an empty temporary file.
-type Scratch interface {
-	io.ReaderAt
-	io.WriterAt
-}
-
 // slotSpool collects records by slot in a file. Each is stored as a head and an op.Adopt.
 type slotSpool struct {
-	file         Scratch
-	size         int64
-	chunks       [op.Slots][]extent
+	file         *tempfile.Spool
+	chunks       [op.Slots][]tempfile.Extent
 	buffered     [op.Slots][]byte
 	dictionaries Dictionaries
-	err          error // of the first write that failed
 }
-
-type extent struct{ offset, size int64 }
 
 var errScratchChanged = errors.New("the temporary file has changed")
 
 func (s *slotSpool) add(slot uint16, rec op.Adopted) {
-	if s.err != nil {
-		return
-	}
 	start := len(s.buffered[slot])
 	b := append(s.buffered[slot], make([]byte, headBytes)...)
 	b = op.Append(b, op.Adopt{Records: []op.Adopted{rec}})
@@ -50,19 +36,15 @@ func (s *slotSpool) add(slot uint16, rec op.Adopted) {
 	if len(b) < chunkBytes {
 		return
 	}
-	if _, err := s.file.WriteAt(b, s.size); err != nil {
-		s.err = fmt.Errorf("%w; set TMPDIR to a directory with room for the records", err)
-	}
-	s.chunks[slot] = append(s.chunks[slot], extent{s.size, int64(len(b))})
-	s.size += int64(len(b))
+	s.chunks[slot] = append(s.chunks[slot], s.file.Append(b))
 	s.buffered[slot] = nil
 }
 
 func (s *slotSpool) read(slot uint16) (records []op.Adopted, err error) {
 	for _, at := range s.chunks[slot] {
-		chunk := make([]byte, at.size)
-		if _, err := s.file.ReadAt(chunk, at.offset); err != nil {
-			return nil, fmt.Errorf("reading the converted records: %w", err)
+		chunk, err := s.file.Read(at)
+		if err != nil {
+			return nil, err
 		}
 		records, err = s.appendDecoded(records, chunk)
 		if err != nil {

@@ -3,7 +3,6 @@ package headroom
 import (
 	"bytes"
 	"errors"
-	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -98,7 +97,7 @@ func TestFilesInMemoryCount(t *testing.T) {
 		t.Skip(err)
 	}
 	defer file.Close()
-	if err := errors.Join(os.Remove(file.Name()), file.Truncate(20*mib)); err != nil {
+	if err := file.Truncate(20 * mib); err != nil {
 		t.Fatal(err)
 	}
 	if err := g.Reserve(0); !errors.Is(err, ErrShort) {

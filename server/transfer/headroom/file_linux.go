@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 )
 
 const (
@@ -23,7 +25,7 @@ const (
 // mappedFile is an unlinked file that is mapped into memory. When the process has more than a window of its pages, it leaves them all to
 // the system's file cache. The system writes them to the disk if it needs the memory.
 type mappedFile struct {
-	file   *os.File
+	file   *tempfile.File
 	window int64
 	stop   context.CancelFunc
 	loop   sync.WaitGroup
@@ -36,12 +38,9 @@ type mappedFile struct {
 }
 
 func newMappedFile(dir string, window int64) (*mappedFile, error) {
-	file, err := os.CreateTemp(dir, "ringraft-replay-")
+	file, err := tempfile.Create(dir, "ringraft-replay-")
 	if err != nil {
 		return nil, err
-	}
-	if err := os.Remove(file.Name()); err != nil {
-		return nil, errors.Join(err, file.Close())
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	f := &mappedFile{file: file, window: window, stop: stop}

@@ -11,6 +11,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 )
 
 const (
@@ -97,14 +99,14 @@ func (g *Guard) Shrink() {
 	}
 }
 
-// CreateTemp is [os.CreateTemp]. If the file is in memory, its size counts until it is closed.
-func (g *Guard) CreateTemp(pattern string) (*os.File, error) {
+// CreateTemp is [tempfile.Create]. If the file is in memory, its size counts until it is closed.
+func (g *Guard) CreateTemp(pattern string) (*tempfile.File, error) {
 	if g == nil {
-		return os.CreateTemp("", pattern)
+		return tempfile.Create("", pattern)
 	}
-	file, err := os.CreateTemp(g.tempDir, pattern)
+	file, err := tempfile.Create(g.tempDir, pattern)
 	if err == nil && g.inMemory {
-		g.files = append(g.files, file)
+		g.files = append(g.files, file.File)
 	}
 	return file, err
 }

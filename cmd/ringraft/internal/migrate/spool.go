@@ -3,8 +3,9 @@ package migrate
 import (
 	"errors"
 	"fmt"
-	"os"
 	"sync"
+
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 )
 
 const (
@@ -21,7 +22,7 @@ type spool struct {
 }
 
 type segment struct {
-	file          *os.File // without a name
+	file          *tempfile.File
 	read, written int64
 }
 
@@ -53,12 +54,12 @@ func (s *spool) lastLocked() (*segment, error) {
 	case n == maxSegments:
 		return nil, errors.New("the cluster is 1 TiB behind")
 	}
-	file, err := os.CreateTemp("", "ringraft-spool-")
+	file, err := tempfile.Create("", "ringraft-spool-")
 	if err != nil {
 		return nil, err
 	}
 	s.segments = append(s.segments, &segment{file: file})
-	return s.segments[len(s.segments)-1], os.Remove(file.Name())
+	return s.segments[len(s.segments)-1], nil
 }
 
 func (s *spool) Read(b []byte) (int, error) {

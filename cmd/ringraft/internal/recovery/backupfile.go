@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 	"github.com/ringraft/ringraft/server/transfer/archive"
 	"github.com/ringraft/ringraft/server/transfer/backup"
 	"github.com/ringraft/ringraft/server/transfer/objectstore"
@@ -28,7 +29,7 @@ type backupFile struct {
 
 	// These are nil unless the backup is converted.
 	conversion *backup.Conversion
-	scratch    *os.File
+	scratch    *tempfile.Spool
 }
 
 func (f *backupFile) Close() error {
@@ -95,21 +96,26 @@ func openBackup(ctx context.Context, cmd *console.Invocation, source string) (ba
 
 // spool returns a file without a name, so nothing is left of it after a kill.
 func spool(name string, write func(io.Writer) error) (backupFile, error) {
-	f, err := os.CreateTemp("", "ringraft-backup-")
+	f, err := createTemp()
 	if err != nil {
-		return backupFile{}, fmt.Errorf("the backup needs a temporary file; set $TMPDIR: %w", err)
+		return backupFile{}, err
 	}
-	err = os.Remove(f.Name())
-	if err == nil {
-		err = write(f)
-	}
+	err = write(f.File)
 	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Path == f.Name() {
 		err = fmt.Errorf("the backup needs room in %s, or in another $TMPDIR: %w", os.TempDir(), failed.Err)
 	}
 	if err != nil {
 		return backupFile{}, errors.Join(err, f.Close())
 	}
-	return backupFile{File: f, name: name}, nil
+	return backupFile{File: f.File, name: name}, nil
+}
+
+func createTemp() (*tempfile.File, error) {
+	f, err := tempfile.Create("", "ringraft-backup-")
+	if err != nil {
+		return nil, fmt.Errorf("the backup needs a temporary file; set $TMPDIR: %w", err)
+	}
+	return f, nil
 }
 
 func spoolStdin(ctx context.Context, cmd *console.Invocation) (backupFile, error) {

@@ -2,13 +2,13 @@ package recovery
 
 import (
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 	"github.com/ringraft/ringraft/server/transfer/backup"
 )
 
@@ -25,11 +25,11 @@ func (f *backupFile) convert(cmd *console.Invocation, from op.Hash) (notes []str
 	if err != nil {
 		return nil, err
 	}
-	scratch, err := spool(f.name, func(io.Writer) error { return nil })
+	scratch, err := createTemp()
 	if err != nil {
 		return nil, err
 	}
-	f.scratch = scratch.File
+	f.scratch = tempfile.NewSpool(scratch)
 	f.conversion, err = r.Convert(to, f.scratch)
 	if err != nil {
 		return nil, err

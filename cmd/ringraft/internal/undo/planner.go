@@ -70,7 +70,7 @@ func (p *planner) finish() error {
 		return err
 	}
 	if p.plan.listing != nil {
-		if err := p.plan.listing.flush(); err != nil {
+		if err := p.plan.listing.Flush(); err != nil {
 			return err
 		}
 	}
@@ -164,7 +164,7 @@ func (p *planner) compareSlot(slot uint16, past *transfer.Slot) error {
 	for _, key := range slices.Sorted(maps.Keys(live)) {
 		p.planDeletion(p.scope.target([]byte(key)), live[key])
 	}
-	return p.plan.schedule.spool.flush()
+	return p.plan.schedule.spool.Flush()
 }
 
 // comparison is a key of the past, with the live key that stands for it.

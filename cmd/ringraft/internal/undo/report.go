@@ -10,6 +10,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 	"github.com/ringraft/ringraft/server/transfer"
 )
 
@@ -60,7 +61,7 @@ type Report struct {
 	WithheldSamples []Change
 	NativeNames     transfer.Names
 
-	listing *spool // has all entries, or is nil
+	listing *tempfile.Spool // has all entries, or is nil
 }
 
 // add counts a key. It keeps no memory of it.
@@ -87,7 +88,7 @@ func (r *Report) add(e Entry) {
 	}
 	if r.listing != nil {
 		line, _ := json.Marshal(e) // never fails
-		r.listing.append(line)
+		r.listing.Append(line)
 	}
 }
 
@@ -128,7 +129,7 @@ func (r *Report) Entries() iter.Seq2[Entry, error] {
 		if r.listing == nil {
 			return
 		}
-		lines := json.NewDecoder(bufio.NewReader(io.NewSectionReader(r.listing.file, 0, r.listing.size)))
+		lines := json.NewDecoder(bufio.NewReader(r.listing.Section(tempfile.Extent{Size: r.listing.Size()})))
 		for {
 			var e Entry
 			err := lines.Decode(&e)

@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 	"github.com/ringraft/ringraft/server/transfer"
 )
 
@@ -47,13 +48,13 @@ const (
 
 // batch is one atomic write.
 type batch struct {
-	parts []extent    // encoded transactions, whose operations are sent as one
-	large *op.Replace // if it is set, the only part is its image
+	parts []tempfile.Extent // encoded transactions, whose operations are sent as one
+	large *op.Replace       // if it is set, the only part is its image
 }
 
 func (b batch) size() (bytes int64) {
 	for _, part := range b.parts {
-		bytes += part.size
+		bytes += part.Size
 	}
 	return bytes
 }
@@ -66,18 +67,18 @@ type draft struct {
 
 // schedule has the writes of a plan.
 type schedule struct {
-	spool  *spool
+	spool  *tempfile.Spool
 	phases [numPhases][]batch
 
 	// Until finish.
 	group    uint64
 	drafts   [numPhases]draft
-	families map[uint64][]extent // by the hash of their name
+	families map[uint64][]tempfile.Extent // by the hash of their name
 	members  int
 }
 
-func newSchedule(file *spool) *schedule {
-	return &schedule{spool: file, families: map[uint64][]extent{}}
+func newSchedule(file *tempfile.Spool) *schedule {
+	return &schedule{spool: file, families: map[uint64][]tempfile.Extent{}}
 }
 
 // setGroup says which group has the next keys. A batch within one group needs no two-phase commit.
@@ -131,7 +132,7 @@ func (s *schedule) add(when phase, o op.Replace) {
 	o.Key = bytes.Clone(o.Key)
 	if len(o.Image) > inlineBytes {
 		large := &op.Replace{Key: o.Key, IfAbsent: o.IfAbsent, Pieces: piecesOf(o.Image), Sum: xxhash.Sum64(o.Image)}
-		s.phases[when] = append(s.phases[when], batch{parts: []extent{s.spool.append(o.Image)}, large: large})
+		s.phases[when] = append(s.phases[when], batch{parts: []tempfile.Extent{s.spool.Append(o.Image)}, large: large})
 		return
 	}
 	d := &s.drafts[when]
@@ -144,13 +145,13 @@ func (s *schedule) add(when phase, o op.Replace) {
 
 func piecesOf(image []byte) uint64 { return uint64((len(image) + pieceBytes - 1) / pieceBytes) }
 
-func (s *schedule) store(ops ...op.Op) extent {
-	return s.spool.append(op.Append(nil, op.Txn{Then: ops}))
+func (s *schedule) store(ops ...op.Op) tempfile.Extent {
+	return s.spool.Append(op.Append(nil, op.Txn{Then: ops}))
 }
 
 func (s *schedule) seal(when phase) {
 	if ops := s.drafts[when].ops; len(ops) > 0 {
-		s.phases[when] = append(s.phases[when], batch{parts: []extent{s.store(ops...)}})
+		s.phases[when] = append(s.phases[when], batch{parts: []tempfile.Extent{s.store(ops...)}})
 		s.drafts[when] = draft{}
 	}
 }
@@ -174,7 +175,7 @@ func (s *schedule) finish() error {
 		}
 	}
 	s.families = nil
-	return s.spool.flush()
+	return s.spool.Flush()
 }
 
 // prepared returns the batches of a phase for the loader. They stay in the spool until their turn.
@@ -194,7 +195,7 @@ func (s *schedule) operations(b batch) (ops []op.Op, err error) {
 		return []op.Op{*b.large}, nil
 	}
 	for _, part := range b.parts {
-		encoded, err := s.spool.read(part)
+		encoded, err := s.spool.Read(part)
 		if err != nil {
 			return nil, err
 		}
@@ -207,9 +208,9 @@ func (s *schedule) operations(b batch) (ops []op.Op, err error) {
 	return ops, nil
 }
 
-func (s *schedule) piece(image extent, number uint64) ([]byte, error) {
+func (s *schedule) piece(image tempfile.Extent, number uint64) ([]byte, error) {
 	start := int64(number) * pieceBytes
-	return s.spool.read(extent{image.offset + start, min(pieceBytes, image.size-start)})
+	return s.spool.Read(tempfile.Extent{Offset: image.Offset + start, Size: min(pieceBytes, image.Size-start)})
 }
 
 // largestBatches returns the bytes of the n largest batches. An uploaded image counts with one piece.

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/sys/tempfile"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer"
 )
@@ -36,8 +37,8 @@ type survey struct {
 	progress func(keys int)
 
 	mu    sync.Mutex // guards the rest during run
-	spool *spool
-	slots [op.Slots][]extent // of encoded results
+	spool *tempfile.Spool
+	slots [op.Slots][]tempfile.Extent // of encoded results
 }
 
 func (s *survey) run(ctx context.Context, placed placement.Map) error {
@@ -56,7 +57,7 @@ func (s *survey) run(ctx context.Context, placed placement.Map) error {
 	if err := scans.Wait(); err != nil {
 		return fmt.Errorf("reading the keys of the cluster: %w", err)
 	}
-	return s.spool.flush()
+	return s.spool.Flush()
 }
 
 // scan reads the slots from first to last.
@@ -100,7 +101,7 @@ func (s *survey) add(items []op.Item) {
 			n++
 		}
 		page := op.Result{Items: items[:n]}
-		s.slots[slot] = append(s.slots[slot], s.spool.append(page.AppendTo(nil)))
+		s.slots[slot] = append(s.slots[slot], s.spool.Append(page.AppendTo(nil)))
 		items = items[n:]
 	}
 }
@@ -115,7 +116,7 @@ func (s *survey) memoryFor(slot uint16) int64 {
 func (s *survey) take(slot uint16) (map[string]op.Summary, error) {
 	summaries := map[string]op.Summary{}
 	for _, at := range s.slots[slot] {
-		encoded, err := s.spool.read(at)
+		encoded, err := s.spool.Read(at)
 		if err != nil {
 			return nil, err
 		}
