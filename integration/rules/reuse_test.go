@@ -14,7 +14,7 @@ import (
 // pools names each sync.Pool by its package and field, and says how an object is overwritten: a function must have this text in front of
 // its Put. An empty text is for objects to which nothing else can point.
 var pools = map[string]string{
-	"cmd/ringraft/internal/bench.inboxes":   "", // empty channels
+	"internal/net/loadgen.inboxes":          "", // empty channels
 	"client.spare":                          "x.size = 0",
 	"internal/data/compressed.decoders":     "", // they keep neither input nor output
 	"shard/internal/compress.buffers":       "b.reset()",

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -48,10 +49,13 @@ func NewCluster(cl *client.Client, level client.Level, ttl time.Duration, groupO
 }
 
 // Caller returns the cluster itself, which any number of goroutines may call.
-func (c *Cluster) Caller(int) Caller { return c }
+func (c *Cluster) Caller(int) loadgen.Caller { return c }
 
 // Close does nothing: the owner of the client closes it.
 func (c *Cluster) Close() error { return nil }
+
+// HasOwnConnections implements [loadgen.Store].
+func (c *Cluster) HasOwnConnections() bool { return false }
 
 // Groups returns the number of the cluster's groups.
 func (c *Cluster) Groups() int { return c.count }
@@ -60,7 +64,7 @@ func (c *Cluster) Groups() int { return c.count }
 func (c *Cluster) Group(key []byte) int { return c.groups[c.hash.SlotOf(key)] }
 
 // Do sends the requests. Several writes become a SetMany.
-func (c *Cluster) Do(ctx context.Context, batch []Request) {
+func (c *Cluster) Do(ctx context.Context, batch []loadgen.Request) {
 	if len(batch) > 1 && !batch[0].Read {
 		c.setMany(ctx, batch)
 		return
@@ -70,7 +74,7 @@ func (c *Cluster) Do(ctx context.Context, batch []Request) {
 	}
 }
 
-func (c *Cluster) one(ctx context.Context, r *Request) {
+func (c *Cluster) one(ctx context.Context, r *loadgen.Request) {
 	if !r.Read {
 		_, r.Err = c.client.Set(ctx, string(r.Key), r.Value, c.writes...)
 		return
@@ -80,7 +84,7 @@ func (c *Cluster) one(ctx context.Context, r *Request) {
 	}
 }
 
-func (c *Cluster) setMany(ctx context.Context, batch []Request) {
+func (c *Cluster) setMany(ctx context.Context, batch []loadgen.Request) {
 	pairs := make([]client.Pair, len(batch))
 	for i := range batch {
 		pairs[i] = client.Pair{Key: string(batch[i].Key), Value: batch[i].Value}

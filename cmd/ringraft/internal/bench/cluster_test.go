@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server"
 )
@@ -30,7 +31,7 @@ func TestClusterIsFilledAndRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := Load{Store: cluster, Work: workload(t, 0.5, 700), Callers: 4, Requests: 200, Duration: time.Minute}
+	l := loadgen.Load{Store: cluster, Work: workload(t, 0.5, 700), Callers: 4, Requests: 200, Duration: time.Minute}
 	if err := l.Fill(t.Context(), func(int) {}); err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +66,7 @@ func TestClusterReadsAtTheLevelAskedFor(t *testing.T) {
 			}
 			return nil
 		})
-		c.Do(t.Context(), []Request{{Read: true, Key: []byte("k")}})
+		c.Do(t.Context(), []loadgen.Request{{Read: true, Key: []byte("k")}})
 		if len(got) != 1 || got[0] != want {
 			t.Errorf("level %v: reads at %v on the wire, want one at %v", level, got, want)
 		}
@@ -84,7 +85,7 @@ func TestClusterTellsGroupsApart(t *testing.T) {
 	}
 	byGroup := map[int]uint64{}
 	for n := range 1000 {
-		key := AppendKey(nil, n)
+		key := loadgen.AppendKey(nil, n)
 		id := slots[op.SlotOf(key)]
 		if known, ok := byGroup[c.Group(key)]; ok && known != id {
 			t.Fatalf("%s: group %d is %d and %d", key, c.Group(key), known, id)
@@ -109,7 +110,7 @@ func TestClusterAnswersForAbsentKeysAndFailures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := []Request{{Read: true, Key: []byte("absent"), Err: errUnanswered}}
+	batch := []loadgen.Request{{Read: true, Key: []byte("absent"), Err: errUnanswered}}
 	c.Do(t.Context(), batch)
 	if batch[0].Err != nil {
 		t.Errorf("an absent key: %v, want an answer", batch[0].Err)
@@ -124,9 +125,22 @@ func TestClusterAnswersForAbsentKeysAndFailures(t *testing.T) {
 	for nodes.GroupOf(good) == nodes.GroupOf("bad") {
 		good += "."
 	}
-	many := []Request{{Key: []byte(good), Value: []byte("v")}, {Key: []byte("bad"), Value: []byte("v")}}
+	many := []loadgen.Request{{Key: []byte(good), Value: []byte("v")}, {Key: []byte("bad"), Value: []byte("v")}}
 	c.Do(t.Context(), many)
 	if many[0].Err != nil || !errors.Is(many[1].Err, op.ErrRefused) {
 		t.Errorf("errors %v, %v; want only the second", many[0].Err, many[1].Err)
 	}
+}
+
+func workload(t testing.TB, reads float64, n int) loadgen.Workload {
+	t.Helper()
+	keys, err := loadgen.NewKeys(n, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sizes, err := loadgen.ParseSizes("8")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return loadgen.NewWorkload(reads, keys, sizes)
 }

@@ -1,5 +1,7 @@
 package bench
 
+import "github.com/ringraft/ringraft/internal/net/loadgen"
+
 // Tie is the ratio below which two figures count as the same. On a machine with other work, two
 // runs of the same load differ by that much.
 const Tie = 1.3
@@ -24,7 +26,7 @@ type Comparison struct {
 }
 
 // Compare compares b with a, figure by figure.
-func Compare(a, b Result) []Comparison {
+func Compare(a, b loadgen.Result) []Comparison {
 	return []Comparison{
 		compare("ops_per_s", a.OpsPerS, b.OpsPerS, true),
 		compare("p50_ms", a.P50, b.P50, false),
@@ -42,7 +44,7 @@ func Compare(a, b Result) []Comparison {
 func compare(figure string, a, b float64, moreIsBetter bool) Comparison {
 	c := Comparison{Figure: figure, A: a, B: b, Verdict: Same}
 	if a != 0 {
-		c.Ratio = rounded(b / a)
+		c.Ratio = loadgen.Rounded(b / a)
 	}
 	switch {
 	case a == b || max(a, b) < Tie*min(a, b):

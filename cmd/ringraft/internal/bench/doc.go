@@ -1,10 +1,8 @@
-// Package bench puts a load on a store of keys, and measures it. The store is a Ringraft cluster,
-// through the Go client or plain connections, or any server that speaks RESP.
+// Package bench has the stores that "ringraft bench" measures with package loadgen, and prints the results. A store is a Ringraft
+// cluster, through the Go client or plain connections, or any server that speaks RESP.
 //
-// In a closed loop, every caller sends its next request when the last one is answered. In an open
-// loop, requests are due at a fixed rate, and latency counts from the time when a request was due.
-// So an open loop also shows the requests that were delayed because the store stood still.
+// # Invariants
 //
-// The load shares the machine with what it measures, so it must be cheap: one goroutine per caller,
-// no memory per request, and a histogram per processor.
+//   - A write that may have happened counts as unknown, never as an error.
+//   - A connection that has failed is closed, so no request gets the answer of another one.
 package bench

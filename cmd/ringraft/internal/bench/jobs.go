@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/queue"
 )
@@ -43,14 +44,14 @@ func StartJobs(ctx context.Context, cl *client.Client) *Jobs {
 }
 
 // Caller returns the store itself, which any number of goroutines may call.
-func (j *Jobs) Caller(int) Caller { return j }
+func (j *Jobs) Caller(int) loadgen.Caller { return j }
 
 // Group returns 0: a queue is in one group.
 func (j *Jobs) Group([]byte) int { return 0 }
 
 // Do pushes the jobs in one call, and waits until workers have claimed all of them.
-func (j *Jobs) Do(ctx context.Context, batch []Request) {
-	ctx, cancel := context.WithTimeout(ctx, awayAfter)
+func (j *Jobs) Do(ctx context.Context, batch []loadgen.Request) {
+	ctx, cancel := context.WithTimeout(ctx, loadgen.AwayAfter)
 	defer cancel()
 	jobs, begun := make([]queue.Job, len(batch)), make([]chan struct{}, len(batch))
 	for i := range batch {
@@ -68,7 +69,7 @@ func (j *Jobs) Do(ctx context.Context, batch []Request) {
 		select {
 		case <-begun[i]:
 		case <-ctx.Done():
-			batch[i].Err = op.Unavailable("no worker has claimed the job within %v", awayAfter)
+			batch[i].Err = op.Unavailable("no worker has claimed the job within %v", loadgen.AwayAfter)
 		}
 	}
 }

@@ -5,27 +5,28 @@ import (
 	"strconv"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // oneByOne is a store on a cluster that calls do for one request after another.
 type oneByOne struct {
 	*Cluster
-	do func(context.Context, *Request) error
+	do func(context.Context, *loadgen.Request) error
 }
 
 // Caller returns the store itself, which any number of goroutines may call.
-func (o oneByOne) Caller(int) Caller { return o }
+func (o oneByOne) Caller(int) loadgen.Caller { return o }
 
-func (o oneByOne) Do(ctx context.Context, batch []Request) {
+func (o oneByOne) Do(ctx context.Context, batch []loadgen.Request) {
 	for i := range batch {
 		batch[i].Err = o.do(ctx, &batch[i])
 	}
 }
 
 // Locks returns a store whose requests take the lock of a key, and give it back. They wait for locks that are busy.
-func (c *Cluster) Locks() Store {
-	return oneByOne{c, func(ctx context.Context, r *Request) error {
+func (c *Cluster) Locks() loadgen.Store {
+	return oneByOne{c, func(ctx context.Context, r *loadgen.Request) error {
 		name := string(r.Key)
 		g, err := c.client.Acquire(ctx, name)
 		if err != nil {
@@ -36,8 +37,8 @@ func (c *Cluster) Locks() Store {
 }
 
 // Counters returns a store whose requests add 1 to the counter of a key. With alone, each addition is a write of its own, as INCR.
-func (c *Cluster) Counters(alone bool) Store {
-	return oneByOne{c, func(ctx context.Context, r *Request) error {
+func (c *Cluster) Counters(alone bool) loadgen.Store {
+	return oneByOne{c, func(ctx context.Context, r *loadgen.Request) error {
 		name := "counters/" + string(r.Key) // the key may have a value of another load
 		if alone {
 			_, err := c.client.Add(ctx, name, 1)
@@ -48,8 +49,8 @@ func (c *Cluster) Counters(alone bool) Store {
 }
 
 // Transactions returns a store whose requests set two keys in one transaction. If the cluster has several groups, the keys belong to two of them.
-func (c *Cluster) Transactions() Store {
-	return oneByOne{c, func(ctx context.Context, r *Request) error {
+func (c *Cluster) Transactions() loadgen.Store {
+	return oneByOne{c, func(ctx context.Context, r *loadgen.Request) error {
 		_, err := c.client.Txn(ctx, client.Txn{Then: []client.Op{
 			client.SetOp(string(r.Key), r.Value), client.SetOp(string(c.partner(r.Key)), r.Value),
 		}})

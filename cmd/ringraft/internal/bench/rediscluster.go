@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/redis/keyslot"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
@@ -21,7 +22,7 @@ type redisCluster struct {
 
 // NewRedisCluster returns the store of a Redis Cluster, or of Ringraft's cluster ports. seeds, from [NewRESP], are some of its nodes. Each
 // caller has a connection to each master.
-func NewRedisCluster(ctx context.Context, seeds *Sockets) (Store, error) {
+func NewRedisCluster(ctx context.Context, seeds *Sockets) (loadgen.Store, error) {
 	c := &redisCluster{seeds: seeds}
 	if err := c.refresh(ctx); err != nil {
 		return nil, err
@@ -48,9 +49,13 @@ func (c *redisCluster) refresh(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (c *redisCluster) Caller(int) Caller { return &clusterCaller{cluster: c} }
-func (c *redisCluster) Groups() int       { return 1 }
-func (c *redisCluster) Group([]byte) int  { return 0 }
+func (c *redisCluster) Caller(int) loadgen.Caller { return &clusterCaller{cluster: c} }
+
+// HasOwnConnections implements [loadgen.Store].
+func (c *redisCluster) HasOwnConnections() bool { return true }
+
+func (c *redisCluster) Groups() int      { return 1 }
+func (c *redisCluster) Group([]byte) int { return 0 }
 
 type clusterCaller struct {
 	cluster *redisCluster
@@ -60,11 +65,11 @@ type clusterCaller struct {
 // masterPart is the requests of a batch for one master.
 type masterPart struct {
 	*socket
-	requests  []Request
+	requests  []loadgen.Request
 	positions []int // in the batch
 }
 
-func (c *clusterCaller) Do(ctx context.Context, batch []Request) {
+func (c *clusterCaller) Do(ctx context.Context, batch []loadgen.Request) {
 	masters := c.cluster.masters.Load()
 	for i := range batch {
 		part := c.partFor(masters[keyslot.Of(batch[i].Key)])
@@ -81,7 +86,7 @@ func (c *clusterCaller) Do(ctx context.Context, batch []Request) {
 			part.finish(batch)
 		}
 	}
-	if firstError(batch) != nil {
+	if loadgen.FirstError(batch) != nil {
 		_ = c.cluster.refresh(ctx) // the requests report the outage
 	}
 }
@@ -97,7 +102,7 @@ func (c *clusterCaller) partFor(master string) *masterPart {
 	return part
 }
 
-func (p *masterPart) finish(batch []Request) {
+func (p *masterPart) finish(batch []loadgen.Request) {
 	p.receive(p.requests)
 	for i, position := range p.positions {
 		batch[position].Err = p.requests[i].Err

@@ -6,22 +6,24 @@ import (
 	"html/template"
 	"io"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 )
 
 // WriteReport writes r as an HTML page with charts of throughput and latency over time. The page
 // needs no other files and no scripts.
-func WriteReport(w io.Writer, r Result) error {
+func WriteReport(w io.Writer, r loadgen.Result) error {
 	return reportPage().Execute(w, struct {
 		Started string
 		Facts   []fact
 		Load    []fact
 		Charts  []template.HTML
-	}{r.Load.Started.UTC().Format(time.DateTime + " UTC"), r.facts(), r.Load.facts(), r.charts()})
+	}{r.Load.Started.UTC().Format(time.DateTime + " UTC"), resultFacts(&r), loadFacts(&r.Load), charts(&r)})
 }
 
 type fact struct{ Name, Value string }
 
-func (r *Result) facts() []fact {
+func resultFacts(r *loadgen.Result) []fact {
 	return []fact{
 		{"operations/s", grouped(r.OpsPerS)},
 		{"latency p50 / p99 / p99.9 / max", fmt.Sprintf("%v / %v / %v / %v ms", r.P50, r.P99, r.P999, r.Max)},
@@ -31,7 +33,7 @@ func (r *Result) facts() []fact {
 	}
 }
 
-func (d *Description) facts() []fact {
+func loadFacts(d *loadgen.Description) []fact {
 	loop := "closed loop"
 	if d.Rate > 0 {
 		loop = fmt.Sprintf("open loop, %s requests/s offered", grouped(d.Rate))
@@ -40,7 +42,7 @@ func (d *Description) facts() []fact {
 		{"load", loop},
 		{"target", d.Target},
 		{"clients × pipeline", fmt.Sprintf("%d × %d", d.Clients, d.Pipeline)},
-		{"reads", fmt.Sprintf("%v %%, %s", rounded(100*d.Reads), cmp.Or(d.Level, "no level"))},
+		{"reads", fmt.Sprintf("%v %%, %s", loadgen.Rounded(100*d.Reads), cmp.Or(d.Level, "no level"))},
 		{"keys", fmt.Sprintf("%d, Zipf %v", d.Keys, d.Zipf)},
 		{"value size", d.ValueSize + " bytes"},
 	}
@@ -53,7 +55,7 @@ func (d *Description) facts() []fact {
 	return facts
 }
 
-func (r *Result) charts() []template.HTML {
+func charts(r *loadgen.Result) []template.HTML {
 	n := len(r.Series)
 	at, ops, p50, p99, failed := make([]float64, n), make([]float64, n), make([]float64, n), make([]float64, n), make([]float64, n)
 	for i, p := range r.Series {

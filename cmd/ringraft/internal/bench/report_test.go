@@ -8,23 +8,25 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 )
 
-func sampleResult() Result {
-	r := Result{
+func sampleResult() loadgen.Result {
+	r := loadgen.Result{
 		OpsPerS: 43210.5, P50: 1.5, P99: 7, P999: 9, Max: 12, MaxGap: 20, MaxGroupGap: 40, OK: 1000, Unsent: 77, Seconds: 10,
-		Load: Description{
+		Load: loadgen.Description{
 			Started: time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC), Target: "cluster", Reads: 0.9, Level: "local", Rate: 50000,
 			Clients: 64, Pipeline: 2, Keys: 1000, Zipf: 0.99, ValueSize: "<b>64-128</b>", TTL: 30,
 		},
 	}
 	for i := range 10 {
-		r.Series = append(r.Series, Point{At: float64(i + 1), OpsPerS: float64(40000 + i), P50: 1.5, P99: float64(i)})
+		r.Series = append(r.Series, loadgen.Point{At: float64(i + 1), OpsPerS: float64(40000 + i), P50: 1.5, P99: float64(i)})
 	}
 	return r
 }
 
-func page(t *testing.T, r Result) string {
+func page(t *testing.T, r loadgen.Result) string {
 	t.Helper()
 	var b strings.Builder
 	if err := WriteReport(&b, r); err != nil {
@@ -74,7 +76,7 @@ func TestReportShowsFailuresAndStandsWithoutPoints(t *testing.T) {
 	if html := page(t, r); !strings.Contains(html, "Requests without an answer") {
 		t.Error("failures are not drawn")
 	}
-	html := page(t, Result{})
+	html := page(t, loadgen.Result{})
 	if strings.Contains(html, "NaN") || strings.Contains(html, "Inf") {
 		t.Errorf("an empty result draws %s", html)
 	}
@@ -86,7 +88,7 @@ func TestTicksAreRoundAndReach(t *testing.T) {
 		0: {0, 0.2, 0.4, 0.6, 0.8, 1}, 1: {0, 0.2, 0.4, 0.6, 0.8, 1}, 7: {0, 2, 4, 6, 8}, 43_210: {0, 10_000, 20_000, 30_000, 40_000, 50_000},
 	} {
 		got := ticks(high)
-		if !slices.EqualFunc(got, want, func(a, b float64) bool { return rounded(a) == b }) {
+		if !slices.EqualFunc(got, want, func(a, b float64) bool { return loadgen.Rounded(a) == b }) {
 			t.Errorf("ticks up to %v: %v, want %v", high, got, want)
 		}
 	}
@@ -99,8 +101,8 @@ func TestTicksAreRoundAndReach(t *testing.T) {
 
 func TestCompareTellsTiesFromDifferences(t *testing.T) {
 	t.Parallel()
-	a := Result{OpsPerS: 1000, P50: 1, P99: 10, P999: 20, Max: 100, MaxGap: 5, Unknown: 1, Unsent: 0, Errors: 3}
-	b := Result{OpsPerS: 1299, P50: 0.7, P99: 13.1, P999: 16, Max: 131, MaxGap: 5, Unknown: 0, Unsent: 4, Errors: 3}
+	a := loadgen.Result{OpsPerS: 1000, P50: 1, P99: 10, P999: 20, Max: 100, MaxGap: 5, Unknown: 1, Unsent: 0, Errors: 3}
+	b := loadgen.Result{OpsPerS: 1299, P50: 0.7, P99: 13.1, P999: 16, Max: 131, MaxGap: 5, Unknown: 0, Unsent: 4, Errors: 3}
 	want := map[string]Comparison{
 		"ops_per_s":        {Ratio: 1.299, Verdict: Same},
 		"p50_ms":           {Ratio: 0.7, Verdict: Better},
@@ -122,7 +124,7 @@ func TestCompareTellsTiesFromDifferences(t *testing.T) {
 	if len(list) != len(want) {
 		t.Errorf("%d figures, want %d", len(list), len(want))
 	}
-	if c := Compare(Result{OpsPerS: 100}, Result{OpsPerS: 131})[0]; c.Verdict != Better {
+	if c := Compare(loadgen.Result{OpsPerS: 100}, loadgen.Result{OpsPerS: 131})[0]; c.Verdict != Better {
 		t.Errorf("more throughput is %s", c.Verdict)
 	}
 }
@@ -134,7 +136,7 @@ func TestResultSurvivesJSON(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var again Result
+	var again loadgen.Result
 	if err := json.Unmarshal(b, &again); err != nil || !reflect.DeepEqual(r, again) {
 		t.Errorf("%s is read as %+v, %v", b, again, err)
 	}

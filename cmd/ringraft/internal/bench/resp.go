@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -56,7 +57,7 @@ type respDialect struct {
 	waits    bool  // the batch ends with a WAIT
 }
 
-func (d *respDialect) append(b []byte, batch []Request) []byte {
+func (d *respDialect) append(b []byte, batch []loadgen.Request) []byte {
 	d.waits = false
 	for i := range batch {
 		r := &batch[i]
@@ -90,7 +91,7 @@ func appendCommand(b []byte, words ...[]byte) []byte {
 }
 
 // readAll reads the answers. With a WAIT, writes have no answer before its own.
-func (d *respDialect) readAll(r *bufio.Reader, batch []Request) error {
+func (d *respDialect) readAll(r *bufio.Reader, batch []loadgen.Request) error {
 	for i := range batch {
 		a, err := readReply(r)
 		if err != nil {
@@ -107,7 +108,7 @@ func (d *respDialect) readAll(r *bufio.Reader, batch []Request) error {
 }
 
 // readWait reads the answer to WAIT, which is that of all writes the server took.
-func (d *respDialect) readWait(r *bufio.Reader, batch []Request) error {
+func (d *respDialect) readWait(r *bufio.Reader, batch []loadgen.Request) error {
 	a, err := readReply(r)
 	if err != nil {
 		return err

@@ -10,23 +10,24 @@ import (
 	"testing/iotest"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
 func TestRESPCommandsOnTheWire(t *testing.T) {
 	t.Parallel()
-	get := Request{Read: true, Key: []byte("a")}
-	set := Request{Key: []byte("bb"), Value: []byte("v\r\n")}
+	get := loadgen.Request{Read: true, Key: []byte("a")}
+	set := loadgen.Request{Key: []byte("bb"), Value: []byte("v\r\n")}
 	for name, c := range map[string]struct {
 		dialect respDialect
-		batch   []Request
+		batch   []loadgen.Request
 		want    string
 	}{
-		"read":             {respDialect{wait: 1}, []Request{get}, "*2\r\n$3\r\nGET\r\n$1\r\na\r\n"},
-		"write":            {respDialect{}, []Request{set}, "*3\r\n$3\r\nSET\r\n$2\r\nbb\r\n$3\r\nv\r\n\r\n"},
-		"write with a ttl": {respDialect{ttl: 1500}, []Request{set}, "*5\r\n$3\r\nSET\r\n$2\r\nbb\r\n$3\r\nv\r\n\r\n$2\r\nPX\r\n$4\r\n1500\r\n"},
+		"read":             {respDialect{wait: 1}, []loadgen.Request{get}, "*2\r\n$3\r\nGET\r\n$1\r\na\r\n"},
+		"write":            {respDialect{}, []loadgen.Request{set}, "*3\r\n$3\r\nSET\r\n$2\r\nbb\r\n$3\r\nv\r\n\r\n"},
+		"write with a ttl": {respDialect{ttl: 1500}, []loadgen.Request{set}, "*5\r\n$3\r\nSET\r\n$2\r\nbb\r\n$3\r\nv\r\n\r\n$2\r\nPX\r\n$4\r\n1500\r\n"},
 		"write that waits": {
-			respDialect{wait: 2, patience: 500}, []Request{set, get},
+			respDialect{wait: 2, patience: 500}, []loadgen.Request{set, get},
 			"*3\r\n$3\r\nSET\r\n$2\r\nbb\r\n$3\r\nv\r\n\r\n*2\r\n$3\r\nGET\r\n$1\r\na\r\n*3\r\n$4\r\nWAIT\r\n$1\r\n2\r\n$3\r\n500\r\n",
 		},
 	} {
@@ -37,7 +38,7 @@ func TestRESPCommandsOnTheWire(t *testing.T) {
 }
 
 // answers gives a batch of a read and two writes, or what batch says, the server's answers.
-func answers(dialect respDialect, batch []Request, stream string) ([]Request, error) {
+func answers(dialect respDialect, batch []loadgen.Request, stream string) ([]loadgen.Request, error) {
 	dialect.append(nil, batch)
 	for i := range batch {
 		batch[i].Err = errUnanswered
@@ -64,9 +65,9 @@ func TestRESPAnswers(t *testing.T) {
 		"refused, too few":       {1, []bool{w, w}, "-READONLY replica\r\n+OK\r\n:0\r\n", []error{op.ErrUnavailable, op.ErrUnknownOutcome}},
 		"reads wait for nobody":  {1, []bool{r}, "$-1\r\n", []error{nil}},
 	} {
-		batch := make([]Request, len(c.reads))
+		batch := make([]loadgen.Request, len(c.reads))
 		for i := range batch {
-			batch[i] = Request{Read: c.reads[i], Key: []byte("k")}
+			batch[i] = loadgen.Request{Read: c.reads[i], Key: []byte("k")}
 		}
 		batch, err := answers(respDialect{wait: c.wait}, batch, c.stream)
 		if err != nil {
@@ -100,12 +101,12 @@ func TestRESPStreamsThatCannotBeReadOn(t *testing.T) {
 		"string that goes on":   {"$3\r\nabcd\r\n", errReply},
 		"endless line":          {"+" + strings.Repeat("a", 1<<17), errReply},
 	} {
-		_, err := answers(respDialect{}, []Request{{Read: true, Key: []byte("k")}}, c.stream)
+		_, err := answers(respDialect{}, []loadgen.Request{{Read: true, Key: []byte("k")}}, c.stream)
 		if !errors.Is(err, c.want) {
 			t.Errorf("%s: err = %v, want %v", name, err, c.want)
 		}
 	}
-	wait := []Request{{Key: []byte("k")}}
+	wait := []loadgen.Request{{Key: []byte("k")}}
 	if batch, err := answers(respDialect{wait: 1}, wait, "+OK\r\n-ERR unknown command\r\n"); err == nil || batch[0].Err != errUnanswered {
 		t.Errorf("WAIT is refused: err = %v, the write's %v; want the connection to end without its answer", err, batch[0].Err)
 	}
@@ -141,9 +142,9 @@ func FuzzRESP(f *testing.F) {
 }
 
 func BenchmarkRESP(b *testing.B) {
-	batch := make([]Request, 16)
+	batch := make([]loadgen.Request, 16)
 	for i := range batch {
-		batch[i] = Request{Read: true, Key: []byte("bench:12345")}
+		batch[i] = loadgen.Request{Read: true, Key: []byte("bench:12345")}
 	}
 	value := "$128\r\n" + strings.Repeat("v", 128) + "\r\n"
 	stream := strings.Repeat(value, len(batch))

@@ -10,6 +10,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
@@ -21,10 +22,10 @@ const readBuffer = 64 << 10
 // dialect is how requests and answers look on a connection. It belongs to one.
 type dialect interface {
 	// append appends the requests to b.
-	append(b []byte, batch []Request) []byte
+	append(b []byte, batch []loadgen.Request) []byte
 	// readAll reads their answers and sets each Err. An error is why the connection
 	// cannot be used on; requests whose answer had not come then keep their Err.
-	readAll(r *bufio.Reader, batch []Request) error
+	readAll(r *bufio.Reader, batch []loadgen.Request) error
 }
 
 // Sockets is a store where each caller has its own connection, to the nodes in turn. A batch is one
@@ -42,13 +43,16 @@ type Sockets struct {
 
 // Caller returns a caller with its own connection. It dials at the first batch, and again after a
 // failure.
-func (s *Sockets) Caller(n int) Caller {
+func (s *Sockets) Caller(n int) loadgen.Caller {
 	return s.socketTo(s.nodes[n%len(s.nodes)])
 }
 
 func (s *Sockets) socketTo(node string) *socket {
 	return &socket{node: node, timeout: s.timeout, tls: s.TLS, hello: s.hello, dialect: s.speak()}
 }
+
+// HasOwnConnections implements [loadgen.Store].
+func (s *Sockets) HasOwnConnections() bool { return true }
 
 // Groups returns 1, because a connection does not know which group answers.
 func (s *Sockets) Groups() int { return 1 }
@@ -76,13 +80,13 @@ type command []byte
 
 var errUnanswered = errors.New("no answer yet")
 
-func (s *socket) Do(ctx context.Context, batch []Request) {
+func (s *socket) Do(ctx context.Context, batch []loadgen.Request) {
 	s.send(ctx, batch)
 	s.receive(batch)
 }
 
 // send writes a batch. If that fails, it ends the requests and the connection.
-func (s *socket) send(ctx context.Context, batch []Request) {
+func (s *socket) send(ctx context.Context, batch []loadgen.Request) {
 	if err := s.connect(ctx); err != nil {
 		for i := range batch {
 			batch[i].Err = err
@@ -98,7 +102,7 @@ func (s *socket) send(ctx context.Context, batch []Request) {
 }
 
 // receive reads the answers to the last send.
-func (s *socket) receive(batch []Request) {
+func (s *socket) receive(batch []loadgen.Request) {
 	if s.conn == nil {
 		return
 	}
@@ -144,7 +148,7 @@ func (s *socket) greet() error {
 	return nil
 }
 
-func (s *socket) write(batch []Request) error {
+func (s *socket) write(batch []loadgen.Request) error {
 	if err := s.setDeadline(); err != nil {
 		return err
 	}
@@ -171,7 +175,7 @@ func (s *socket) setDeadline() error {
 	return s.conn.SetDeadline(s.deadline)
 }
 
-func (s *socket) fail(batch []Request, reason error) {
+func (s *socket) fail(batch []loadgen.Request, reason error) {
 	_ = s.Close() // the reason at hand says more
 	for i := range batch {
 		switch r := &batch[i]; {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -63,7 +64,7 @@ func TestSocketsGoOnAfterAFailure(t *testing.T) {
 	)
 	caller := NewRESP(RESP{Nodes: []string{address}, Timeout: 10 * time.Second}).Caller(0)
 	defer caller.Close()
-	batch := []Request{{Read: true, Key: []byte("a")}, {Key: []byte("b")}, {Read: true, Key: []byte("c")}}
+	batch := []loadgen.Request{{Read: true, Key: []byte("a")}, {Key: []byte("b")}, {Read: true, Key: []byte("c")}}
 	for attempt, want := range [][]error{{nil, op.ErrUnknownOutcome, op.ErrUnavailable}, {nil, nil, nil}} {
 		caller.Do(t.Context(), batch)
 		for i := range batch {
@@ -97,7 +98,7 @@ func TestSocketsAskForTheirReadLevel(t *testing.T) {
 	caller := NewRESP(RESP{Nodes: []string{address}, Read: "local", Timeout: 10 * time.Second}).Caller(0)
 	defer caller.Close()
 	for _, want := range []error{op.ErrUnavailable, nil} {
-		batch := []Request{{Read: true, Key: []byte("a")}}
+		batch := []loadgen.Request{{Read: true, Key: []byte("a")}}
 		caller.Do(t.Context(), batch)
 		if level := <-asked; level != "local\r\n" || !errors.Is(batch[0].Err, want) {
 			t.Errorf("asked for level %q: err = %v, want %v", level, batch[0].Err, want)
@@ -123,7 +124,7 @@ func TestRESPLogsIn(t *testing.T) {
 	})
 	caller := NewRESP(RESP{Nodes: []string{address}, User: "ann", Secret: "rr_1", Timeout: 10 * time.Second}).Caller(0)
 	defer caller.Close()
-	batch := []Request{{Read: true, Key: []byte("a")}}
+	batch := []loadgen.Request{{Read: true, Key: []byte("a")}}
 	if caller.Do(t.Context(), batch); batch[0].Err != nil {
 		t.Error(batch[0].Err)
 	}
@@ -134,7 +135,7 @@ func TestSocketsDoNotWaitForEver(t *testing.T) {
 	address := serve(t, func(_ net.Conn, r *bufio.Reader) { take(r, linesOfSet+1) }) // no answer
 	caller := NewRESP(RESP{Nodes: []string{address}, Timeout: 50 * time.Millisecond}).Caller(0)
 	defer caller.Close()
-	batch := []Request{{Key: []byte("b")}}
+	batch := []loadgen.Request{{Key: []byte("b")}}
 	caller.Do(t.Context(), batch)
 	var late net.Error
 	if !errors.Is(batch[0].Err, op.ErrUnknownOutcome) || !errors.As(batch[0].Err, &late) || !late.Timeout() {
@@ -153,7 +154,7 @@ func TestSocketsThatCannotConnectDoNothing(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	for name, ctx := range map[string]context.Context{"nobody listens": t.Context(), "called off": ended} {
-		batch := []Request{{Key: []byte("b")}, {Read: true}}
+		batch := []loadgen.Request{{Key: []byte("b")}, {Read: true}}
 		NewRESP(RESP{Nodes: []string{address}, Timeout: time.Second}).Caller(0).Do(ctx, batch)
 		for _, r := range batch {
 			if !errors.Is(r.Err, op.ErrUnavailable) || !strings.Contains(r.Err.Error(), address) {
@@ -182,9 +183,9 @@ func TestSocketsTakeNoMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := make([]Request, 16)
+	batch := make([]loadgen.Request, 16)
 	for i := range batch {
-		batch[i] = Request{Read: true, Key: []byte("bench:12345")}
+		batch[i] = loadgen.Request{Read: true, Key: []byte("bench:12345")}
 	}
 	asked := new(respDialect).append(nil, batch)
 	answers := []byte(strings.Repeat("$5\r\nvalue\r\n", len(batch)))

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 )
 
 // Watchers follow all keys of a load.
@@ -22,7 +23,7 @@ func Watch(ctx context.Context, cl *client.Client, n int) *Watchers {
 	ctx, w.stop = context.WithCancel(ctx)
 	for range n {
 		w.wg.Go(func() {
-			for _, err := range cl.Watch(ctx, string(AppendKey(nil, 1)[:6]), client.WatchPrefix()) {
+			for _, err := range cl.Watch(ctx, string(loadgen.AppendKey(nil, 1)[:6]), client.WatchPrefix()) {
 				if err != nil && ctx.Err() == nil {
 					w.failed.Store(&err)
 				}

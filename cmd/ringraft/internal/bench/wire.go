@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
@@ -56,8 +57,8 @@ func newWireDialect(read op.Request) *wireDialect {
 }
 
 // append appends the reads; a write has no place here.
-func (d *wireDialect) append(b []byte, batch []Request) []byte {
-	d.first += uint32(MaxBatch)
+func (d *wireDialect) append(b []byte, batch []loadgen.Request) []byte {
+	d.first += uint32(loadgen.MaxBatch)
 	for i := range batch {
 		b = d.appendFrame(b, batch[i].Key, d.first+uint32(i))
 	}
@@ -79,7 +80,7 @@ func (d *wireDialect) sum(f []byte) uint32 {
 }
 
 // readAll reads the answers, which come in any order.
-func (d *wireDialect) readAll(r *bufio.Reader, batch []Request) error {
+func (d *wireDialect) readAll(r *bufio.Reader, batch []loadgen.Request) error {
 	for range batch {
 		id, res, err := d.readFrame(r)
 		if err != nil {

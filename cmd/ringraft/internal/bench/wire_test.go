@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -33,9 +34,9 @@ func TestWireReads(t *testing.T) {
 		defer caller.Close()
 		before := nodes.Served(op.CodeGet)
 		for range 3 {
-			batch := make([]Request, 5)
+			batch := make([]loadgen.Request, 5)
 			for i := range batch {
-				batch[i] = Request{Read: true, Key: AppendKey(nil, i)}
+				batch[i] = loadgen.Request{Read: true, Key: loadgen.AppendKey(nil, i)}
 			}
 			caller.Do(t.Context(), batch)
 			for i := range batch {
@@ -65,7 +66,7 @@ func TestWireTellsRefusals(t *testing.T) {
 	}
 	caller := s.Caller(0)
 	defer caller.Close()
-	batch := []Request{{Read: true, Key: []byte("good")}, {Read: true, Key: []byte("bad")}}
+	batch := []loadgen.Request{{Read: true, Key: []byte("good")}, {Read: true, Key: []byte("bad")}}
 	caller.Do(t.Context(), batch)
 	if batch[0].Err != nil || !errors.Is(batch[1].Err, op.ErrUnavailable) {
 		t.Errorf("errors %v, %v; want only the second", batch[0].Err, batch[1].Err)
@@ -120,7 +121,7 @@ func TestWireRefusesWhatIsNoAnswer(t *testing.T) {
 		"longer than it is": {[]uint32{0, 1}, func(f []byte) { f[1] = 16 }, io.ErrUnexpectedEOF.Error()},
 	} {
 		d := localDialect(t)
-		batch := []Request{{Read: true, Key: []byte("a")}, {Read: true, Key: []byte("b")}}
+		batch := []loadgen.Request{{Read: true, Key: []byte("a")}, {Read: true, Key: []byte("b")}}
 		d.append(nil, batch)
 		var stream []byte
 		for _, id := range c.ids {
@@ -163,12 +164,12 @@ func FuzzWire(f *testing.F) {
 // wireRounds returns a function that encodes 16 reads and decodes their answers.
 func wireRounds(t testing.TB) func() error {
 	d := localDialect(t)
-	batch := make([]Request, 16)
+	batch := make([]loadgen.Request, 16)
 	var stream []byte
 	for i := range batch {
-		batch[i] = Request{Read: true, Key: []byte("bench:12345")}
+		batch[i] = loadgen.Request{Read: true, Key: []byte("bench:12345")}
 		value := op.Result{Index: 1 << 20, Version: 1 << 10, Found: true, Value: make([]byte, 128)}
-		stream = append(stream, frameOf(d, uint32(MaxBatch+i), value, nil)...)
+		stream = append(stream, frameOf(d, uint32(loadgen.MaxBatch+i), value, nil)...)
 	}
 	source := bytes.NewReader(nil)
 	in := bufio.NewReaderSize(source, readBuffer)

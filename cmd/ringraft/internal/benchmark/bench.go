@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/bench"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -110,9 +111,9 @@ func runBench(ctx context.Context, cmd *console.Invocation, _ []string) error {
 }
 
 // run puts the load on for so long, not at all for 0.
-func (b *benchRun) run(ctx context.Context, cmd *console.Invocation, duration time.Duration, what string) (bench.Result, error) {
+func (b *benchRun) run(ctx context.Context, cmd *console.Invocation, duration time.Duration, what string) (loadgen.Result, error) {
 	if duration == 0 {
-		return bench.Result{}, nil
+		return loadgen.Result{}, nil
 	}
 	bar := cmd.NewProgress(duration.Milliseconds(), what, false)
 	load := b.load
@@ -141,7 +142,7 @@ func (b *benchRun) run(ctx context.Context, cmd *console.Invocation, duration ti
 	return result, err
 }
 
-func printBench(cmd *console.Invocation, r bench.Result) error {
+func printBench(cmd *console.Invocation, r loadgen.Result) error {
 	if cmd.JSON {
 		return cmd.PrintJSON(r)
 	}
@@ -154,7 +155,7 @@ func printBench(cmd *console.Invocation, r bench.Result) error {
 }
 
 // writeReport writes the report to the file path, unless that is "".
-func writeReport(path string, r bench.Result) error {
+func writeReport(path string, r loadgen.Result) error {
 	if path == "" {
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -41,7 +42,7 @@ func TestBenchPrintsItsResult(t *testing.T) {
 		{"--op get --read local --wire --pipeline 4", "wire", 1},
 		{"--op get --read bounded=1m --wire --rate 5000", "wire", 1},
 	} {
-		var r bench.Result
+		var r loadgen.Result
 		args := append([]string{"bench"}, strings.Fields(c.args)...)
 		s.Run(t, append(args, short...)...).Parse(t, &r)
 		if r.OK != 200 || r.Errors+r.Unknown+r.Unsent != 0 || r.OpsPerS <= 0 || r.P50 <= 0 || r.Max < r.P50 || r.Seconds <= 0 {
@@ -73,7 +74,7 @@ func TestBenchReadsWithoutPuttingKeys(t *testing.T) {
 		if target == "wire" {
 			args = append(args, "--wire")
 		}
-		var r bench.Result
+		var r loadgen.Result
 		s.Run(t, append(args, short...)...).Parse(t, &r)
 		if r.OK != 200 || r.Load.Target != target || s.Cluster.Served(op.CodeSet) > 0 || target == "wire" && others.Load() > 0 {
 			t.Errorf("%s: %+v; %d sets, %d requests beside reads", target, r, s.Cluster.Served(op.CodeSet), others.Load())
@@ -92,7 +93,7 @@ func TestBenchPrintsWhatItMeasuredWhenItIsInterrupted(t *testing.T) {
 		}
 		return nil
 	})
-	var r bench.Result
+	var r loadgen.Result
 	o := clitest.Invocation{Env: s.Env}.RunIn(ctx, t, "bench", "--op", "get", "--no-fill", "--clients", "4", "--warmup", "0s", "--duration", "24h")
 	if err := json.Unmarshal([]byte(o.Out), &r); err != nil || o.Code != console.ExitFailed || r.OK < 50 || r.OK > 1000 {
 		t.Errorf("exit code %d, %v, %+v; want what was answered until the interrupt: %s", o.Code, err, r, o.Err)
@@ -244,7 +245,7 @@ func respServer(t *testing.T) string {
 
 func TestBenchMeasuresRESPServers(t *testing.T) {
 	t.Parallel()
-	var r bench.Result
+	var r loadgen.Result
 	args := append([]string{"bench", "--resp", respServer(t), "--value-size", "16", "--pipeline", "4"}, short...)
 	clitest.Invocation{}.Run(t, append(args, "--resp-wait", "1")...).Parse(t, &r)
 	if r.OK != 200 || r.Errors+r.Unknown != 0 || r.Load.Target != "resp" || r.Load.Wait != 1 || r.Load.Level != "" {
@@ -256,7 +257,7 @@ func TestBenchMeasuresRESPServers(t *testing.T) {
 	}
 }
 
-func writeResult(t *testing.T, r bench.Result) string {
+func writeResult(t *testing.T, r loadgen.Result) string {
 	t.Helper()
 	b, err := json.Marshal(r)
 	if err != nil {
@@ -271,8 +272,8 @@ func writeResult(t *testing.T, r bench.Result) string {
 
 func TestBenchCompares(t *testing.T) {
 	t.Parallel()
-	a := writeResult(t, bench.Result{OpsPerS: 1000, P50: 2, P99: 10, Seconds: 1})
-	b := writeResult(t, bench.Result{OpsPerS: 2500, P50: 1.9, P99: 20, Seconds: 1})
+	a := writeResult(t, loadgen.Result{OpsPerS: 1000, P50: 2, P99: 10, Seconds: 1})
+	b := writeResult(t, loadgen.Result{OpsPerS: 2500, P50: 1.9, P99: 20, Seconds: 1})
 	o := clitest.Invocation{}.Run(t, "bench", "compare", a, b)
 	for _, want := range []string{"ops_per_s", "2.50", "better", "0.95", "tie", "2.00", "worse"} {
 		if o.Code != console.ExitDone || !strings.Contains(o.Out, want) {
@@ -288,7 +289,7 @@ func TestBenchCompares(t *testing.T) {
 
 func TestBenchComparesResultsOnly(t *testing.T) {
 	t.Parallel()
-	good := writeResult(t, bench.Result{OpsPerS: 1000, Seconds: 1})
+	good := writeResult(t, loadgen.Result{OpsPerS: 1000, Seconds: 1})
 	for content, message := range map[string]string{"nonsense": "is not a bench result", "{}": "is not a bench result", "": "is not a bench result"} {
 		path := filepath.Join(t.TempDir(), "bad.json")
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/bench"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 )
 
 // maxResult bounds a result's file, in bytes.
@@ -62,7 +63,7 @@ func compareResults(_ context.Context, cmd *console.Invocation, args []string) e
 	return t.Flush()
 }
 
-func readResult(path string) (r bench.Result, err error) {
+func readResult(path string) (r loadgen.Result, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return r, err

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/bench"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/queue"
 )
 
@@ -70,13 +71,13 @@ const (
 )
 
 type benchRun struct {
-	load      bench.Load // its Store is set by connect
+	load      loadgen.Load // its Store is set by connect
 	warmup    time.Duration
-	described bench.Description
+	described loadgen.Description
 	level     client.Level
 	ttl       time.Duration
-	fill      bool        // put the keys first
-	filler    bench.Store // that they are put to; set by connect
+	fill      bool          // put the keys first
+	filler    loadgen.Store // that they are put to; set by connect
 }
 
 // newBenchRun reads the flags. connect returns the first mistake.
@@ -91,7 +92,7 @@ func newBenchRun(f *console.Flags) *benchRun {
 // readTarget reads what the load is put on, and refuses what does not fit to it.
 func (b *benchRun) readTarget(f *console.Flags) {
 	d := &b.described
-	d.Target, d.Clients, d.Pipeline = onCluster, f.Int("clients", 1, bench.MaxCallers), f.Int("pipeline", 1, bench.MaxBatch)
+	d.Target, d.Clients, d.Pipeline = onCluster, f.Int("clients", 1, loadgen.MaxCallers), f.Int("pipeline", 1, loadgen.MaxBatch)
 	d.Wait = f.Int("resp-wait", 0, 64)
 	d.ClusterClient = f.CLI.Bool("cluster-client")
 	d.Watchers = f.Int("watchers", 0, 1000)
@@ -114,8 +115,8 @@ func (b *benchRun) readTarget(f *console.Flags) {
 		b.load.Callers, b.load.Batch = d.Clients*d.Pipeline, 1
 	}
 	switch {
-	case b.load.Callers > bench.MaxCallers:
-		f.Reject(console.Usagef("--clients times --pipeline is %d; it must be at most %d", b.load.Callers, bench.MaxCallers))
+	case b.load.Callers > loadgen.MaxCallers:
+		f.Reject(console.Usagef("--clients times --pipeline is %d; it must be at most %d", b.load.Callers, loadgen.MaxCallers))
 	case d.Target != onCluster && f.CLI.IsSet("connections"):
 		f.Reject(console.Usagef("--connections cannot be used with --wire and --resp, where each client has its own connection"))
 	case d.Target != onCluster && (d.Locks || d.Jobs || d.Adds != "" || d.Watchers > 0):
@@ -132,11 +133,11 @@ func (b *benchRun) readTarget(f *console.Flags) {
 // readWork reads what is asked.
 func (b *benchRun) readWork(f *console.Flags) {
 	reads := readShare(f)
-	keys, err := bench.NewKeys(f.Int("keys", 1, bench.MaxKeys), f.CLI.Float64("zipf"))
+	keys, err := loadgen.NewKeys(f.Int("keys", 1, loadgen.MaxKeys), f.CLI.Float64("zipf"))
 	if err != nil {
 		f.Reject(console.Usagef("--zipf: %w", err))
 	}
-	sizes, err := bench.ParseSizes(f.CLI.String("value-size"))
+	sizes, err := loadgen.ParseSizes(f.CLI.String("value-size"))
 	if err != nil {
 		f.Reject(console.Usagef("--value-size %w", err))
 	}
@@ -152,7 +153,7 @@ func (b *benchRun) readWork(f *console.Flags) {
 		f.Reject(console.Usagef("--no-fill needs reads"))
 	}
 	b.fill = reads > 0 && !f.CLI.Bool("no-fill")
-	b.load.Work = bench.NewWorkload(reads, keys, sizes)
+	b.load.Work = loadgen.NewWorkload(reads, keys, sizes)
 	d.Reads, d.Keys, d.Zipf, d.ValueSize, d.TTL = reads, keys.Len(), f.CLI.Float64("zipf"), sizes.String(), b.ttl.Seconds()
 	if reads > 0 && (d.Target != onRESP || f.CLI.IsSet("read")) {
 		d.Level = b.level.String()

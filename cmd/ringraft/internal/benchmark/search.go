@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/ringraft/ringraft/cmd/ringraft/internal/bench"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -18,12 +18,12 @@ const (
 )
 
 // measure runs the load once, or searches for its highest rate.
-func (b *benchRun) measure(ctx context.Context, cmd *console.Invocation) (bench.Result, error) {
+func (b *benchRun) measure(ctx context.Context, cmd *console.Invocation) (loadgen.Result, error) {
 	result, err := b.run(ctx, cmd, b.load.Duration, "measuring, ms")
 	if err != nil || b.described.MaxP99 == 0 || result.OK == 0 {
 		return result, err
 	}
-	return highestRate(result.OpsPerS, b.described.MaxP99, func(rate float64) (bench.Result, error) {
+	return highestRate(result.OpsPerS, b.described.MaxP99, func(rate float64) (loadgen.Result, error) {
 		b.load.Rate = rate
 		b.load.Backlog = int(rate)
 		b.described.Rate = rate
@@ -34,9 +34,9 @@ func (b *benchRun) measure(ctx context.Context, cmd *console.Invocation) (bench.
 }
 
 // highestRate bisects the rates below that of a closed loop. maxP99 is in ms. With an error, the result is that of the last trial.
-func highestRate(ceiling, maxP99 float64, try func(rate float64) (bench.Result, error)) (best bench.Result, err error) {
+func highestRate(ceiling, maxP99 float64, try func(rate float64) (loadgen.Result, error)) (best loadgen.Result, err error) {
 	var floor float64
-	var trial bench.Result
+	var trial loadgen.Result
 	for i := 0; i < maxTrials && ceiling > floor*precision; i++ {
 		rate := math.Ceil((floor + ceiling) / 2)
 		trial, err = try(rate)
@@ -56,4 +56,4 @@ func highestRate(ceiling, maxP99 float64, try func(rate float64) (bench.Result, 
 	return best, nil
 }
 
-func unanswered(r bench.Result) int64 { return r.Errors + r.Unknown + r.Unsent }
+func unanswered(r loadgen.Result) int64 { return r.Errors + r.Unknown + r.Unsent }

@@ -18,10 +18,10 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/ringraft/ringraft/cmd/ringraft/internal/bench"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
@@ -267,7 +267,7 @@ func TestCommandsTalkTLS(t *testing.T) {
 	env["RINGRAFT_CERTS"] = d.certs
 	for _, door := range [][]string{{"--wire"}, {"--resp", n.Redis()}, nil} {
 		args := append([]string{"bench", "--op", "get", "--keys", "10", "--clients", "2", "--requests", "20", "--warmup", "0s"}, door...)
-		var r bench.Result
+		var r loadgen.Result
 		o := clitest.Invocation{Env: env}.Run(t, args...)
 		if o.Parse(t, &r); r.OK != 20 {
 			t.Errorf("%q: %d requests are answered: %s", args, r.OK, o.Err)

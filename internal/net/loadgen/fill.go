@@ -1,4 +1,4 @@
-package bench
+package loadgen
 
 import (
 	"context"
@@ -53,7 +53,7 @@ func (l *Load) fillBatch(ctx context.Context, n, first, end int) error {
 	}
 	for attempt := 1; ; attempt++ {
 		caller.Do(ctx, batch)
-		err := firstError(batch)
+		err := FirstError(batch)
 		if err == nil || errors.Is(err, op.ErrRefused) || attempt == fillAttempts {
 			return err
 		}
@@ -63,7 +63,8 @@ func (l *Load) fillBatch(ctx context.Context, n, first, end int) error {
 	}
 }
 
-func firstError(batch []Request) error {
+// FirstError returns the error of the first request that has one.
+func FirstError(batch []Request) error {
 	for i := range batch {
 		if batch[i].Err != nil {
 			return batch[i].Err

@@ -1,4 +1,4 @@
-package bench
+package loadgen
 
 import (
 	"math"
@@ -74,8 +74,8 @@ type Point struct {
 
 func newPoint(at, took time.Duration, c counts, latencies *hdrhistogram.Histogram) Point {
 	return Point{
-		At:      rounded(at.Seconds()),
-		OpsPerS: rounded(float64(c.ok) / took.Seconds()),
+		At:      Rounded(at.Seconds()),
+		OpsPerS: Rounded(float64(c.ok) / took.Seconds()),
 		P50:     quantile(latencies, 50),
 		P99:     quantile(latencies, 99),
 		Failed:  c.errors + c.unknown,
@@ -91,14 +91,14 @@ func (m *meter) result() Result {
 		OK:       m.counts.ok,
 		Errors:   m.counts.errors,
 		Unknown:  m.counts.unknown,
-		Seconds:  rounded(m.cutAt.Seconds()),
+		Seconds:  Rounded(m.cutAt.Seconds()),
 		Series:   m.series,
 	}
 	if err := m.failure.Load(); err != nil {
 		r.FirstError = *err
 	}
 	if m.cutAt > 0 {
-		r.OpsPerS = rounded(float64(r.OK) / m.cutAt.Seconds())
+		r.OpsPerS = Rounded(float64(r.OK) / m.cutAt.Seconds())
 	}
 	r.MaxGroupGap = r.MaxGap
 	for i := range m.groups {
@@ -108,10 +108,10 @@ func (m *meter) result() Result {
 }
 
 func quantile(h *hdrhistogram.Histogram, percent float64) float64 {
-	return rounded(float64(h.ValueAtQuantile(percent)) / 1000)
+	return Rounded(float64(h.ValueAtQuantile(percent)) / 1000)
 }
 
-func milliseconds(ns int64) float64 { return rounded(float64(ns) / float64(time.Millisecond)) }
+func milliseconds(ns int64) float64 { return Rounded(float64(ns) / float64(time.Millisecond)) }
 
-// rounded keeps three digits after the point.
-func rounded(x float64) float64 { return math.Round(x*1000) / 1000 }
+// Rounded keeps three digits after the point.
+func Rounded(x float64) float64 { return math.Round(x*1000) / 1000 }

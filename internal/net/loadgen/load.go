@@ -1,4 +1,4 @@
-package bench
+package loadgen
 
 import (
 	"cmp"
@@ -17,8 +17,9 @@ const (
 	MaxCallers = 1 << 16
 	// MaxBatch is the maximum number of requests that a caller sends together.
 	MaxBatch = 1024
+	// AwayAfter is how long a store may answer nothing before it counts as away.
+	AwayAfter = 10 * time.Second
 
-	awayAfter    = 10 * time.Second       // without an answer: the store is away
 	errorPause   = 10 * time.Millisecond  // of a closed loop's caller whose request failed
 	shortestPart = 100 * time.Millisecond // of the series
 	seriesPoints = 100                    // at most
@@ -82,9 +83,7 @@ func (l *Load) pace() pace {
 		return newClosedLoop(requests)
 	}
 	loop := newOpenLoop(l.Rate, l.Backlog, l.Duration, requests)
-	_, sockets := l.Store.(*Sockets)
-	_, clusterSockets := l.Store.(*redisCluster)
-	if sockets || clusterSockets || l.Batch > 1 {
+	if l.Store.HasOwnConnections() || l.Batch > 1 {
 		return loop // the callers take turns, so that all connections carry the load
 	}
 	return newDispatcher(loop)
@@ -95,7 +94,7 @@ func (l *Load) pace() pace {
 func (l *Load) watch(running context.Context, m *meter, idle <-chan struct{}) error {
 	tick := time.NewTicker(max(shortestPart, l.Duration/seriesPoints))
 	defer tick.Stop()
-	look := time.Tick(awayAfter / 10) // the points of a long series are minutes apart
+	look := time.Tick(AwayAfter / 10) // the points of a long series are minutes apart
 	for {
 		select {
 		case <-running.Done():
@@ -103,7 +102,7 @@ func (l *Load) watch(running context.Context, m *meter, idle <-chan struct{}) er
 		case <-idle:
 			return nil
 		case <-look:
-			if still := m.stillFor(); still > awayAfter && m.elapsed() < l.Duration {
+			if still := m.stillFor(); still > AwayAfter && m.elapsed() < l.Duration {
 				return op.Unavailable("no request was answered for %v", still.Round(time.Millisecond))
 			}
 			continue
@@ -144,7 +143,7 @@ func (l *Load) call(running context.Context, m *meter, p pace, n int) {
 		}
 		m.record(n, now, taken, l.Store.Group)
 		m.refusals.record(taken, now-sent)
-		if l.Rate == 0 && firstError(taken) != nil {
+		if l.Rate == 0 && FirstError(taken) != nil {
 			tasks.Pause(running, errorPause)
 		}
 	}

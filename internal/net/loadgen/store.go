@@ -1,4 +1,4 @@
-package bench
+package loadgen
 
 import (
 	"context"
@@ -13,6 +13,8 @@ type Store interface {
 	Groups() int
 	// Group returns the part that key belongs to, from 0.
 	Group(key []byte) int
+	// HasOwnConnections reports whether each caller has connections that no other one uses.
+	HasOwnConnections() bool
 }
 
 // Caller sends requests to a store. One goroutine uses it at a time.

@@ -1,4 +1,4 @@
-package bench
+package loadgen
 
 import (
 	"errors"
@@ -136,7 +136,7 @@ func (m *meter) record(caller int, now time.Duration, batch []Request, group fun
 }
 
 func (m *meter) noteFailure(batch []Request) {
-	if err := firstError(batch); err != nil && m.failure.Load() == nil {
+	if err := FirstError(batch); err != nil && m.failure.Load() == nil {
 		kept := err // takes memory, which err must not
 		m.failure.CompareAndSwap(nil, &kept)
 	}

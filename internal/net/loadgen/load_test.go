@@ -1,4 +1,4 @@
-package bench
+package loadgen
 
 import (
 	"context"
@@ -18,9 +18,10 @@ type slowStore struct {
 	answer func(r *Request) error
 }
 
-func (s slowStore) Caller(int) Caller { return s }
-func (s slowStore) Close() error      { return nil }
-func (s slowStore) Groups() int       { return max(1, s.groups) }
+func (s slowStore) Caller(int) Caller       { return s }
+func (s slowStore) HasOwnConnections() bool { return false }
+func (s slowStore) Close() error            { return nil }
+func (s slowStore) Groups() int             { return max(1, s.groups) }
 
 func (s slowStore) Group(key []byte) int { return int(key[len(key)-1]-'0') % s.Groups() }
 
