@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // probeTimeout is how long a write may take during a failover, before the next one is tried. So a gap can seem this much too long.
@@ -24,7 +26,7 @@ func (l load) failover(ctx context.Context, s store, pid string) (time.Duration,
 	defer cancel()
 	write := func() {
 		for ok := false; !ok && ctx.Err() == nil; {
-			pause(ctx, 5*time.Millisecond) // also gives the signal time to arrive
+			tasks.Pause(ctx, 5*time.Millisecond) // also gives the signal time to arrive
 			attempt, cancel := context.WithTimeout(ctx, probeTimeout)
 			ok = s.set(attempt, "probe", make([]byte, l.valueSize)) == nil
 			cancel()

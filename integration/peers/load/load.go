@@ -2,21 +2,21 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"math"
-	mathrand "math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/net/loadgen"
 )
 
 const (
 	requestTimeout = 10 * time.Second
-	errorPause     = 10 * time.Millisecond
-	fillers        = 256 // goroutines that put the keys
+	// fillAtOnce is how many keys each of loadgen's fillers puts at a time.
+	fillAtOnce = 32
 )
 
 // load is a closed loop: every client sends its next request when the one before is answered.
@@ -26,20 +26,6 @@ type load struct {
 	keys             int
 	valueSize        int
 	duration, warmup time.Duration
-
-	value []byte
-}
-
-// result is the part of ringraft bench's that is known here. Latencies are in ms.
-type result struct {
-	OpsPerS float64 `json:"ops_per_s"`
-	P50     float64 `json:"p50_ms"`
-	P99     float64 `json:"p99_ms"`
-	P999    float64 `json:"p999_ms"`
-	OK      int64   `json:"ok"`
-	Errors  int64   `json:"errors"`
-	Seconds float64 `json:"seconds"`
-	Leader  int     `json:"leader"` // index of its endpoint
 }
 
 func (l *load) check(connections int) error {
@@ -58,122 +44,78 @@ func (l *load) check(connections int) error {
 	return nil
 }
 
-// run puts the keys, if they are to be read, warms up, and measures. The clients share the stores.
-func (l *load) run(ctx context.Context, stores ...store) (result, error) {
-	l.value = make([]byte, l.valueSize)
-	_, _ = rand.Read(l.value) // it never fails
-	if l.op == "get" {
-		if err := l.fill(ctx, stores); err != nil {
-			return result{}, err
-		}
-	}
-	if _, _, err := l.measure(ctx, stores, l.warmup); err != nil {
-		return result{}, err
-	}
-	latencies, failed, err := l.measure(ctx, stores, l.duration)
+// run puts the keys, if they are to be read, warms up, and measures.
+func (l *load) run(ctx context.Context, stores ...store) (loadgen.Result, error) {
+	keys, err := loadgen.NewKeys(l.keys, 0)
 	if err != nil {
-		return result{}, err
+		return loadgen.Result{}, err
 	}
-	if len(latencies) == 0 {
-		return result{}, errors.New("no request was answered")
+	sizes, err := loadgen.ParseSizes(strconv.Itoa(l.valueSize))
+	if err != nil {
+		return loadgen.Result{}, err
 	}
-	slices.Sort(latencies)
-	return result{
-		OpsPerS: float64(len(latencies)) / l.duration.Seconds(),
-		P50:     quantile(latencies, 0.5), P99: quantile(latencies, 0.99), P999: quantile(latencies, 0.999),
-		OK: int64(len(latencies)), Errors: failed, Seconds: l.duration.Seconds(),
-	}, nil
+	loop := loadgen.Load{Store: shared{"set", stores}, Work: loadgen.NewWorkload(0, keys, sizes), Callers: l.clients, Duration: l.warmup}
+	if l.op == "get" {
+		err = loop.Fill(ctx, func(int) {})
+	}
+	loop.Store = shared{l.op, stores}
+	if err == nil && l.warmup > 0 {
+		_, err = loop.Run(ctx)
+	}
+	if err != nil {
+		return loadgen.Result{}, err
+	}
+	loop.Duration = l.duration
+	r, err := loop.Run(ctx)
+	if err == nil && r.OK == 0 {
+		err = errors.Join(errors.New("no request was answered"), r.FirstError)
+	}
+	return r, err
 }
 
-// quantile returns the latency, in ms, under which that share of the sorted ones lies.
-func quantile(sorted []time.Duration, share float64) float64 {
-	at := int(math.Ceil(share*float64(len(sorted)))) - 1
-	return math.Round(float64(sorted[max(0, at)])/1e3) / 1e3
+// shared is a [loadgen.Store] whose callers share some connections, and do one kind of operation.
+type shared struct {
+	op     string
+	stores []store
 }
 
-func key(n int) string { return "bench." + strconv.Itoa(n) }
+func (s shared) Caller(n int) loadgen.Caller { return caller{s.op, s.stores[n%len(s.stores)]} }
+func (shared) Groups() int                   { return 1 }
+func (shared) Group([]byte) int              { return 0 }
+func (shared) HasOwnConnections() bool       { return false }
 
-func (l *load) fill(ctx context.Context, stores []store) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	var wg sync.WaitGroup
-	for i := range fillers {
-		wg.Go(func() {
-			s := stores[i%len(stores)]
-			for n := i; n < l.keys && ctx.Err() == nil; n += fillers {
-				if err := timed(ctx, func(ctx context.Context) error { return s.set(ctx, key(n), l.value) }); err != nil {
-					stop(fmt.Errorf("putting keys: %w", err))
-				}
-			}
-		})
+type caller struct {
+	op    string
+	store store
+}
+
+func (caller) Close() error { return nil }
+
+func (c caller) Do(ctx context.Context, batch []loadgen.Request) {
+	if len(batch) == 1 {
+		batch[0].Err = c.send(ctx, &batch[0])
+		return
 	}
-	wg.Wait()
-	return context.Cause(ctx)
-}
-
-// measure runs the clients for so long, and returns the latencies of what was answered in that
-// time, and how many requests failed.
-func (l *load) measure(ctx context.Context, stores []store, duration time.Duration) ([]time.Duration, int64, error) {
-	var (
-		mu        sync.Mutex
-		latencies []time.Duration
-		failed    int64
-		wg        sync.WaitGroup
-	)
-	end := time.Now().Add(duration)
-	for n := range l.clients {
-		wg.Go(func() {
-			own, errs := l.call(ctx, stores[n%len(stores)], n, end)
-			mu.Lock()
-			defer mu.Unlock()
-			latencies = append(latencies, own...)
-			failed += errs
-		})
-	}
-	wg.Wait()
-	return latencies, failed, ctx.Err()
-}
-
-// call sends the requests of the n-th client until end.
-func (l *load) call(ctx context.Context, s store, n int, end time.Time) (latencies []time.Duration, failed int64) {
-	random := mathrand.New(mathrand.NewPCG(uint64(n), 1))
-	for start := time.Now(); start.Before(end) && ctx.Err() == nil; start = time.Now() {
-		k := key(random.IntN(l.keys))
-		err := timed(ctx, func(ctx context.Context) error {
-			switch l.op {
-			case "get":
-				return s.get(ctx, k)
-			case "lock":
-				return s.lock(ctx, k)
-			case "job":
-				return s.job(ctx, l.value)
-			}
-			return s.set(ctx, k, l.value)
-		})
-		now := time.Now()
-		switch {
-		case err != nil:
-			failed++
-			pause(ctx, errorPause)
-		case !now.After(end):
-			latencies = append(latencies, now.Sub(start))
+	for part := range slices.Chunk(batch, fillAtOnce) {
+		var sending sync.WaitGroup
+		for i := range part {
+			sending.Go(func() { part[i].Err = c.send(ctx, &part[i]) })
 		}
+		sending.Wait()
 	}
-	return latencies, failed
 }
 
-func timed(ctx context.Context, do func(context.Context) error) error {
+func (c caller) send(ctx context.Context, r *loadgen.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return do(ctx)
-}
-
-// pause waits for d, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
+	key := strings.Replace(string(r.Key), ":", ".", 1) // NATS allows no colon
+	switch c.op {
+	case "get":
+		return c.store.get(ctx, key)
+	case "lock":
+		return c.store.lock(ctx, key)
+	case "job":
+		return c.store.job(ctx, r.Value)
 	}
+	return c.store.set(ctx, key, r.Value)
 }

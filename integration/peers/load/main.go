@@ -1,6 +1,8 @@
 // Load puts a closed loop of requests on etcd, NATS or Asynq, through their own Go clients,
-// and prints what it measured as ringraft bench does. It takes the flags of ringraft
+// with the loop and the output of ringraft bench. It takes the flags of ringraft
 // bench that it needs.
+//
+// Invariant: requests go to the leader, except in a failover, where they go to a node that survives.
 package main
 
 import (
@@ -15,6 +17,9 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/net/loadgen"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 const (
@@ -75,8 +80,10 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.Leader = leader
-	return json.NewEncoder(os.Stdout).Encode(r)
+	return json.NewEncoder(os.Stdout).Encode(struct {
+		loadgen.Result
+		Leader int `json:"leader"` // index of its endpoint
+	}{r, leader})
 }
 
 // connect waits until one of the endpoints leads, and opens connections to it. For a failover, it opens them to the next endpoint.
@@ -125,7 +132,7 @@ func leaderOf(ctx context.Context, endpoints []string, leads func(context.Contex
 				reason = err
 			}
 		}
-		pause(ctx, retryEvery)
+		tasks.Pause(ctx, retryEvery)
 	}
 	return "", fmt.Errorf("%w: %w", ctx.Err(), reason)
 }
