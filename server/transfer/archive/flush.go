@@ -108,15 +108,13 @@ func FlushesIn(index uint64, command []byte) (flushes []raftfsm.Flush) {
 }
 
 func flushOf(o op.Op) (f raftfsm.Flush, ok bool) {
-	flush, ok := o.(interface {
-		Flushed() (uint16, bool)
-		FlushedHigh() int
-	})
-	if ok {
-		f.Databases, f.KeyByKey = flush.Flushed()
-		f.HighDatabase = flush.FlushedHigh()
+	switch o := o.(type) {
+	case op.Flush:
+		return raftfsm.Flush{Databases: o.Databases, HighDatabase: o.HighDatabase}, true
+	case op.NoteFlush:
+		return raftfsm.Flush{Databases: o.Databases, HighDatabase: o.HighDatabase, KeyByKey: true}, true
 	}
-	return f, ok
+	return f, false
 }
 
 func databasesOf(f raftfsm.Flush) database.Set {
