@@ -76,9 +76,10 @@ check: ## format, vet, staticcheck, layers, and compatibility with releases
 	@$(MAKE) --no-print-directory check-release
 
 # check-release fails if something is gone that a release has: exported Go names, commands, flags, routes, Redis commands, JSON fields.
-# It needs git's history.
+# It also compiles the recipes and examples of the newest release. It needs git's history.
 check-release: ## only the compatibility with releases
 	.ci/apidiff $(APIDIFF)
+	.ci/examples
 	go test -vet=off ./cmd/ringraft -run '^TestSurfaceOfReleasesStays$$'
 
 # lint checks the shell, Java, JavaScript and Python files that release 1.0.0 does not have, and the workflow. It installs its tools.
