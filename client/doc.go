@@ -118,8 +118,14 @@
 //   - [Client.GetOrLoad] lets one of many callers load a missing value.
 //   - [Client.Counter] combines the additions of many callers into one write.
 //
+// # Invariants
+//
+//   - The client repeats a write only where that cannot apply it twice.
+//   - A write that may have been applied never fails with ErrUnavailable, but with ErrUnknownOutcome.
+//   - Any goroutine may use a client. Clients from [Client.Under] share its connections and sessions.
+//
 // # Stability
 //
-// Some functions take or return types of the packages op, placement, collection or caller. They
-// are for Ringraft's own tools. Like all exported names, they stay compatible in later releases.
+// A program that follows the user docs keeps working in later releases. The packages below this one
+// are for Ringraft's own tools, and any release may change them.
 package client

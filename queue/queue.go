@@ -9,6 +9,11 @@
 // The cluster keeps the jobs, on the disks of a majority. A job that is claimed has a lease. If its worker dies, the lease ends, and
 // another worker gets the job. Each claim has a token, and the cluster refuses what a worker says of a job that another one has. See
 // docs/native/queues.md.
+//
+// # Invariants
+//
+//   - A [Queue] holds no jobs. Each change is one atomic operation in the cluster.
+//   - Each attempt at a job has a higher token than all earlier ones, and only the newest can settle it.
 package queue
 
 import (

@@ -2,6 +2,12 @@
 //
 // Both sides can be larger than the memory. The list is sorted on disk, in the order in which a scan finds records. Then one pass over
 // both sides finds the differences, see decision 0071.
+//
+// # Invariants
+//
+//   - A comparison changes no record that it compares.
+//   - The whole list is read before the first difference is reported.
+//   - No encoding is guessed. A line that cannot be decoded ends the comparison.
 package reconcile
 
 import (

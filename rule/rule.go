@@ -2,6 +2,8 @@
 //
 // A key has at most one rule: the one with the longest prefix in the key's database. Rules inherit nothing from each other. See
 // docs/reference/eviction.md.
+//
+// Invariant: this package imports no other package of Ringraft, and the codec tags of [Rule] are stored in the cluster map.
 package rule
 
 import (

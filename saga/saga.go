@@ -12,6 +12,12 @@
 //	err = order.Work(ctx, c, queue.Options{})
 //
 // A saga is a job of the queue saga/NAME, and the body of the job is the saga's [State]. Any worker can do the next step. See docs/native/sagas.md.
+//
+// # Invariants
+//
+//   - All state of a saga is in its job. A worker keeps nothing between two attempts.
+//   - A step may be called again after a failure, so it must be idempotent.
+//   - Once the pivot has happened, no step is undone.
 package saga
 
 import (

@@ -1,4 +1,6 @@
 // Package backoff makes pauses between attempts.
+//
+// Invariant: no pause is longer than Max, whatever the number of the attempt.
 package backoff
 
 import (

@@ -2,6 +2,8 @@
 //
 // A resolver waits seconds for a dead name server before it asks the next one. That is longer than a node waits for a connection. So
 // a lookup here outlives the attempt that began it, and later attempts use its result.
+//
+// Invariant: the dialer owns its lookups. Each ends at its own time limit, or with Close.
 package dial
 
 import (

@@ -1,5 +1,7 @@
 // Package fields reads and writes messages field by field. Integers and times are varints. Byte
 // strings have their length in front.
+//
+// Invariant: a [Reader] never reads beyond its message. After its first failure, it returns only zeros.
 package fields
 
 import (

@@ -1,5 +1,7 @@
 // Package gather builds a message that refers to its long values, instead of copying them. So the log and the connections to all
 // followers share one copy of a long entry, and a snapshot needs none of a long record.
+//
+// Invariant: a buffer does not own its long values. They must not change while it is in use.
 package gather
 
 const (

@@ -1,4 +1,6 @@
 // Package keylist tells quickly that a list has no key twice.
+//
+// Invariant: a repeated key is never missed. Only the opposite mistake is possible.
 package keylist
 
 import (

@@ -1,4 +1,6 @@
 // Package striped has a counter for the paths of requests. Each processor adds to a cache line of its own.
+//
+// Invariant: a sum has each addition that has returned.
 package striped
 
 import (

@@ -1,4 +1,6 @@
 // Package tasks runs goroutines that have an owner, who ends them and waits for them.
+//
+// Invariant: a [Group] starts nothing after Close, so its owner can wait for the last goroutine.
 package tasks
 
 import (

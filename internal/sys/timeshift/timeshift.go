@@ -1,4 +1,6 @@
 // Package timeshift moves times from one scale to another. See docs/decisions/0108-cluster-time.md.
+//
+// Invariant: a shift never turns a time into 0, which means none, and never overflows.
 package timeshift
 
 import "math"

@@ -1,5 +1,7 @@
 // Package document has the JSON that the command line and HTTP share: keys, values, times to live,
 // and transactions.
+//
+// Invariant: the command line and HTTP have no other form of these documents, so they cannot differ.
 package document
 
 import (

@@ -2,6 +2,8 @@
 //
 // A [Guard] bounds the heap. The command tells it of each large allocation, and fails before that would exceed the bound. An [Arena] holds
 // the keys and values of a replayed group. It moves them to a temporary file when the heap has its share.
+//
+// Invariant: a lack of memory ends the command with [ErrShort] before the allocation. It must not end the node beside it.
 package headroom
 
 import (

@@ -1,4 +1,10 @@
 // Package objectstore keeps immutable objects in a directory, or in S3 and its relatives.
+//
+// # Invariants
+//
+//   - Readers see all of an object or nothing.
+//   - An object counts as missing only if the store works.
+//   - The name of a location has no secrets.
 package objectstore
 
 import (

@@ -1,4 +1,6 @@
 // Package cmdline keeps the passwords in a process's arguments from other users of the machine, who can read those with ps.
+//
+// Invariant: only the memory that the system shows is changed. The command gets a copy with the original arguments.
 package cmdline
 
 import (

@@ -1,4 +1,6 @@
 // Package service has the duties of a classic Unix service: a log file, a PID file, notifications for systemd, and running as a daemon.
+//
+// Invariant: no log file stays open between two writes, so it can be moved at any time.
 package service
 
 import (
