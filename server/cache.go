@@ -7,13 +7,14 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/replaced"
+	"github.com/ringraft/ringraft/shard/storage"
 )
 
 // This file has what a node needs for [Config.Cache], beside the settings of its first map.
 
 // volumeRoom returns placement.Node.VolumeRoom, or 0 without a disk.
 func (n *Node) volumeRoom() int64 {
-	disk, measured := n.store.(interface{ DiskSize() int64 })
+	disk, measured := n.store.(*storage.Dir)
 	if !measured || disk.DiskSize() == 0 || n.cfg.fileBound() > 0 { // the share of records fits that bound
 		return 0
 	}

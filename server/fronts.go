@@ -43,12 +43,14 @@ func (n *Node) openFronts() error {
 		}},
 		{"Redis", func(l net.Listener) (front, error) {
 			node, settings := n.redisParts()
-			return resp.NewServer(resp.ServerConfig{
+			redis, err := resp.NewServer(resp.ServerConfig{
 				Listener: l, Cluster: n.caller, Node: node, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Version: Version(), Read: n.cfg.RedisRead,
 				Settings: settings, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
 				Observer: n.observer(), Stopper: stopper{n}, RedisServer: n.plannedFront(), Polled: func() { n.polled.Store(true) },
 				ClusterListener: n.listeners["RedisCluster"], MoreClusterListeners: n.moreClusterListeners(),
 			})
+			n.redis = redis
+			return redis, err
 		}},
 		{"Sentinel", func(l net.Listener) (front, error) { return n.openSentinel(l), nil }},
 		{"HTTP", func(l net.Listener) (front, error) {

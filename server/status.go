@@ -79,11 +79,11 @@ func (n *Node) countRequests(s *op.NodeStatus) {
 	if !n.opened.Load() {
 		return
 	}
+	if n.redis != nil {
+		s.OrderedCommands = n.redis.OrderedCommands()
+	}
 	var durations usage.Histogram
 	for _, front := range n.counted {
-		if redis, counts := front.(interface{ OrderedCommands() int64 }); counts {
-			s.OrderedCommands += redis.OrderedCommands()
-		}
 		for _, counts := range front.Usage {
 			if calls := counts.Calls.Load(); calls > 0 {
 				s.Answered += calls

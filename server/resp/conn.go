@@ -117,12 +117,11 @@ func (c *conn) log() *slog.Logger {
 
 // originOfWrites adds the node's role to the origin, if the port's clients follow the master.
 func (c *conn) originOfWrites() origin.Origin {
-	cfg := &c.server.cfg
-	roles, hasRoles := cfg.Node.(origin.Roles)
+	roles := c.server.cfg.Node
 	switch {
-	case hasRoles && c.port.defaults.ClusterPort:
+	case c.port.defaults.ClusterPort:
 		return origin.ClusterClient{Conn: c.origin, Roles: roles}
-	case hasRoles && c.server.isSentinel():
+	case c.server.isSentinel():
 		return origin.SentinelClient{Conn: c.origin, Roles: roles}
 	}
 	return c.origin

@@ -13,10 +13,13 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/placement/roster"
 	"github.com/ringraft/ringraft/server/resp/script"
+	"github.com/ringraft/ringraft/transport/readbatch"
 )
 
 // pipes is a listener whose connections are in memory.
@@ -72,6 +75,19 @@ func (n *standIn) OnTold(func(string, []byte) ([]byte, error))          {}
 func (n *standIn) Leader(uint16) (string, context.Context)              { return "", context.Background() }
 func (n *standIn) Users() *access.Directory                             { return access.Open() }
 func (n *standIn) Problem(uint64) string                                { return "" }
+
+func (n *standIn) Leads(uint64) bool                   { return false }
+func (n *standIn) BeforeCommit(write func())           { write() }
+func (n *standIn) WatchKey([]byte) op.KeyWatch         { return nil }
+func (n *standIn) Proposed(_, _ uint64) bool           { return false }
+func (n *standIn) Deposed(uint64) (time.Time, bool)    { return time.Time{}, false }
+func (n *standIn) Roster() *roster.Roster              { return nil }
+func (n *standIn) ReadBatches() *readbatch.Client      { return nil }
+func (n *standIn) RecordUseOf([]byte) sizing.RecordUse { return sizing.RecordUse{} }
+func (n *standIn) Connection(string) uint64            { return 0 }
+func (n *standIn) CountForwarded(int)                  {}
+
+func (n *standIn) TellPromptly(context.Context, string, []byte) ([]byte, error) { return nil, nil }
 
 func (n *standIn) Bundle(string, uint64, op.Request, op.Replier) bool { return false }
 

@@ -183,7 +183,7 @@ func exchanging(t testing.TB, node Node, commands string, size int) func() error
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := NewServer(ServerConfig{Listener: l, Cluster: within(t, node), Node: node})
+	s, err := NewServer(ServerConfig{Listener: l, Cluster: within(t, node), Node: node, Replicas: noReplicas{}})
 	if err != nil {
 		t.Fatal(err)
 	}

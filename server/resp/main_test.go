@@ -141,7 +141,10 @@ func startServer(t testing.TB, cfg ServerConfig) (*Server, string) {
 	}
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	cfg.Cluster = within(t, cfg.Node)
-	if node, ok := cfg.Node.(*testNode); ok && !node.remote && cfg.Replicas == nil {
+	if cfg.Replicas == nil {
+		cfg.Replicas = noReplicas{}
+	}
+	if node, ok := cfg.Node.(*testNode); ok && !node.remote && cfg.Replicas == (noReplicas{}) {
 		cfg.Replicas = node.Replicas()
 	}
 	s, err := NewServer(cfg)
@@ -277,4 +280,36 @@ func bulks(args ...string) string { return string(redis.Command(args...)) }
 
 func newTestReader(src io.Reader) *wire.Reader {
 	return &wire.Reader{Reader: stream.Reader{Src: src, Arm: func(bool) error { return nil }}}
+}
+
+// noReplicas is a node without replicas, whose leaders grant nothing.
+type noReplicas struct{}
+
+func (noReplicas) Applied(uint64) uint64  { return 0 }
+func (noReplicas) NewReservation() uint64 { return 0 }
+func (noReplicas) Stamp([][]byte) uint64  { return 0 }
+func (noReplicas) Release(_, _ uint64)    {}
+func (noReplicas) Lost(uint64) bool       { return false }
+func (noReplicas) Touch([]byte)           {}
+
+func (noReplicas) View(context.Context, uint64, []byte, uint64, int64, func(op.View)) bool {
+	return false
+}
+
+func (noReplicas) Reserve(context.Context, uint64, uint64, [][]byte, time.Duration) (uint64, bool) {
+	return 0, false
+}
+
+func (noReplicas) CountDatabases(context.Context, uint64, bool, uint64, int, int) ([]op.DatabaseCount, bool) {
+	return nil, false
+}
+
+func (noReplicas) Stored(context.Context, uint64, uint64, []string, int) int { return 0 }
+
+func (noReplicas) Offsets(context.Context, []string) (map[string]uint64, map[string]time.Duration) {
+	return nil, nil
+}
+
+func (noReplicas) OffsetsIn(context.Context, []uint64, []string) (map[string]uint64, map[string]time.Duration) {
+	return nil, nil
 }

@@ -68,7 +68,7 @@ func (s *Server) connectPorts(defaults session.Defaults) {
 	for index, listener := range s.cfg.clusterListeners() {
 		defaults.PortIndex = index
 		p := newPort(s, listener, defaults)
-		p.keyEvents = keyevents.ForClusterPort(s.ctx, events, keyevents.Member{Port: p.name(), View: p.view, Proposed: s.member.Proposed})
+		p.keyEvents = keyevents.ForClusterPort(s.ctx, events, keyevents.Member{Port: p.name(), View: p.view, Proposed: s.cfg.Node.Proposed})
 		s.cluster = append(s.cluster, p)
 	}
 }

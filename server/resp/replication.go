@@ -47,26 +47,6 @@ type progress interface {
 	OffsetsIn(ctx context.Context, groups []uint64, nodes []string) (map[string]uint64, map[string]time.Duration)
 }
 
-// unknownProgress is that of a server without access to replicas. It knows only that a majority has each write.
-type unknownProgress struct{}
-
-func (unknownProgress) Stored(context.Context, uint64, uint64, []string, int) int { return 0 }
-
-func (unknownProgress) Offsets(context.Context, []string) (map[string]uint64, map[string]time.Duration) {
-	return nil, nil
-}
-
-func (unknownProgress) OffsetsIn(context.Context, []uint64, []string) (map[string]uint64, map[string]time.Duration) {
-	return nil, nil
-}
-
-func progressOf(replicas Replicas) progress {
-	if known, ok := replicas.(progress); ok {
-		return known
-	}
-	return unknownProgress{}
-}
-
 // roles describes the node as a master or a replica, as each port presents it. Its fields never change, and none is nil.
 type roles struct {
 	node        Node

@@ -49,7 +49,7 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// ServerConfig configures a [Server]. Only Cluster, Node and one of the listeners are required.
+// ServerConfig configures a [Server]. Only Cluster, Node, Replicas and one of the listeners are required.
 type ServerConfig struct {
 	Listener net.Listener   // the server closes it
 	Cluster  *caller.Caller // from within the node
@@ -77,7 +77,7 @@ type ServerConfig struct {
 	Standalone bool
 	// OrderByKey lets commands on different keys overtake each other, on connections that have sent no WRITEORDER.
 	OrderByKey bool
-	// Replicas are those of Node, see shard.Node.Replicas. Without them, scripts and transactions are slower, and can starve on busy keys.
+	// Replicas are those of Node, see shard.Node.Replicas.
 	Replicas Replicas
 	// Observer tells the role of Node. nil: it is a master that lists no replicas.
 	Observer Observer
@@ -113,18 +113,15 @@ type ServerConfig struct {
 // withDefaults returns the configuration with defaults for its zero fields, or an error.
 func (cfg ServerConfig) withDefaults() (ServerConfig, error) {
 	listens := cfg.Listener != nil || cfg.ClusterListener != nil
-	if !listens || cfg.Cluster == nil || cfg.Node == nil {
-		return cfg, errors.New("resp server: Listener, Cluster and Node must be set")
+	if !listens || cfg.Cluster == nil || cfg.Node == nil || cfg.Replicas == nil {
+		return cfg, errors.New("resp server: Listener, Cluster, Node and Replicas must be set")
 	}
-	if _, isMember := cfg.Node.(clusterMember); cfg.ClusterListener != nil && !isMember {
-		return cfg, errors.New("resp server: with a ClusterListener, Node must be a shard.Node")
+	if cfg.ClusterListener != nil && cfg.Node.Roster() == nil {
+		return cfg, errors.New("resp server: with a ClusterListener, Node must have a roster")
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	if cfg.Places == nil {
 		cfg.Places = stream.NewPlaces(4096, cfg.Logger)
-	}
-	if cfg.Replicas == nil {
-		cfg.Replicas = exec.NoReplicas{}
 	}
 	if cfg.Observer == nil {
 		cfg.Observer = soleMaster(cfg.Node.ID())
@@ -181,7 +178,6 @@ type Server struct {
 	expirer    fieldexpiry.Expirer
 	monitors   monitors
 
-	member     clusterMember // nil if the node is none, and so is roster
 	roster     *roster.Roster
 	peers      *peers.Set
 	pauses     *pause.Cluster
@@ -244,26 +240,22 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 
 func (s *Server) connectPipelines() {
 	cfg := &s.cfg
-	groups, ok := cfg.Node.(localGroups)
-	if !ok {
-		groups = noLocalGroups{}
-	}
-	s.watcher = session.Watcher{Cluster: cfg.Cluster, WatchKey: groups.WatchKey}
+	s.watcher = session.Watcher{Cluster: cfg.Cluster, WatchKey: cfg.Node.WatchKey}
 	s.tracked = tracking.NewTable(s.ctx, cfg.Cluster, cfg.Replicas)
 	s.queues = waiting.New(s.ctx, cfg.Node, s.peers, cfg.Cluster)
 	s.deliveries = delivery.NewTracker(s.ctx, cfg.Node, cfg.Cluster)
 	s.deliveries.Polled = cfg.Polled
 	s.executor = exec.New(s.ctx, exec.Config{
 		Cluster: cfg.Cluster, Replicas: cfg.Replicas, Clock: cfg.Node.Now, Timeout: cfg.CommandTimeout,
-		Publish: s.publishAll, Log: messageLog{s.hub}, EventLease: s.eventLease, ReadBatches: readBatchesOf(cfg.Node),
+		Publish: s.publishAll, Log: messageLog{s.hub}, EventLease: s.eventLease, ReadBatches: cfg.Node.ReadBatches(),
 	})
-	s.expirer = fieldexpiry.Expirer{Cluster: cfg.Cluster, Replicas: cfg.Replicas, Executor: s.executor, Leads: groups.Leads, Clock: cfg.Node.Now}
+	s.expirer = fieldexpiry.Expirer{Cluster: cfg.Cluster, Replicas: cfg.Replicas, Executor: s.executor, Leads: cfg.Node.Leads, Clock: cfg.Node.Now}
 	s.front = pipeline.NewFront(pipeline.Config{
-		Cluster: cfg.Cluster, Node: cfg.Node, Leader: groups, Replicas: cfg.Replicas, Executor: s.executor, Catalog: s.catalog,
+		Cluster: cfg.Cluster, Node: cfg.Node, Leader: cfg.Node, Replicas: cfg.Replicas, Executor: s.executor, Catalog: s.catalog,
 		Limiter: pipeline.NewLimiter(cfg.Logger, cfg.MaxWait, cfg.CommandTimeout), MaxReply: cfg.MaxAnswer, EventLease: s.eventLease,
 		Queues: s.queues, Deliveries: s.deliveries, Tracked: s.tracked, Stats: &s.stats, Publish: s.hub.Send, Share: s.scripts.Share,
 	})
-	s.front.ReadBatches = readBatchesOf(cfg.Node)
+	s.front.ReadBatches = cfg.Node.ReadBatches()
 }
 
 func (s *Server) connectRoles() {
@@ -276,7 +268,7 @@ func (s *Server) connectRoles() {
 		PlainClients: ports{s.plain}.failoverClients, ClusterClients: s.cluster.failoverClients,
 	})
 	s.roles = roles{
-		node: cfg.Node, cluster: cfg.Cluster, monitor: monitor, progress: progressOf(cfg.Replicas),
+		node: cfg.Node, cluster: cfg.Cluster, monitor: monitor, progress: cfg.Replicas,
 		plainRole:   s.failover.ReportRole,
 		clusterView: func(client *session.Session) *topology.View { return s.cluster[client.PortIndex].view() },
 	}
@@ -284,11 +276,10 @@ func (s *Server) connectRoles() {
 
 func (s *Server) connectHandlers() {
 	cfg := &s.cfg
-	local, _ := cfg.Replicas.(keyspace.LocalCounts)
 	s.handlers = handlers.NewServer(handlers.Config{
 		Cluster: cfg.Cluster, Replicas: cfg.Replicas, Catalog: s.catalog, Queues: s.queues, Deliveries: s.deliveries,
 		CommandTimeout: cfg.CommandTimeout, MaxAnswer: cfg.MaxAnswer,
-		KeyCounter: &keyspace.Counter{Local: local, Roster: s.roster, Survey: s.survey},
+		KeyCounter: &keyspace.Counter{Local: cfg.Replicas, Roster: s.roster, Survey: s.survey},
 		View:       s.viewFor,
 		Uptime:     func() time.Duration { return s.admin.Uptime() }, // admin is made later
 	})

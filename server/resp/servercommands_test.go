@@ -33,7 +33,7 @@ func TestServerCommandsAnswer(t *testing.T) {
 		{"CLIENT NO-TOUCH ON", "+OK"},
 		{"COMMAND INFO get nothing", "[[get :2 [+readonly +fast] :1 :1 :1"},
 		{"COMMAND INFO dbsize", "[[dbsize :1 [+readonly +fast] :0 :0 :0 [+@keyspace +@read +@fast] [] [] []]]"}, // each master counts all keys
-		{"COMMAND DOCS get nothing", "[get [summary Returns the string value of a key.]]"},
+		{"COMMAND DOCS get nothing", "[get [summary Reads a string.]]"},
 		{"COMMAND LIST FILTERBY PATTERN gets*", "[getset]"},
 		{"COMMAND LIST FILTERBY MODULE x", "[]"},
 		{"COMMAND LIST FILTERBY OTHER x", "-ERR syntax error"},

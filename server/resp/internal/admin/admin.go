@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
@@ -32,8 +33,11 @@ const KeepAliveIdle = 300 * time.Second
 
 // Node is what these commands need from their node. resp.Node documents the methods.
 type Node interface {
+	// ID is the node's name.
 	ID() string
+	// Starting returns why the node takes no commands yet, or nil.
 	Starting() error
+	RecordUseOf(key []byte) sizing.RecordUse
 }
 
 // Config is the parts of a server that these commands show or change. All fields but Dump and ACLFile are required.

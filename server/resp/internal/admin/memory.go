@@ -73,10 +73,9 @@ type recordLimit struct {
 func (c *Client) recordMemory() (used, limit int64) {
 	s := c.Server
 	epoch := s.Cluster.Map().Epoch
-	node, counts := s.Node.(recordCounter)
-	if known := s.limit.Load(); counts && known != nil && known.epoch == epoch && s.Node.Starting() == nil {
+	if known := s.limit.Load(); known != nil && known.epoch == epoch && s.Node.Starting() == nil {
 		var bytes, withLoans int64
-		for _, g := range node.RecordUseOf(nil).Groups {
+		for _, g := range s.Node.RecordUseOf(nil).Groups {
 			bytes += g.Committed + g.Pending
 			withLoans += g.Limit
 		}

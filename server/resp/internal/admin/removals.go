@@ -27,18 +27,17 @@ func (s *Server) resetRemovals() {
 
 // readRemovals is a stats.ReadRemovals.
 func (s *Server) readRemovals(scope int) map[uint64]sizing.Removals {
-	node, hasReplicas := s.Node.(recordCounter)
-	if !hasReplicas || s.Node.Starting() != nil {
+	if s.Node.Starting() != nil {
 		return nil
 	}
 	byGroup := map[uint64]sizing.Removals{}
 	if scope == stats.WholeNode {
-		for _, g := range node.RecordUseOf(nil).Groups {
+		for _, g := range s.Node.RecordUseOf(nil).Groups {
 			byGroup[g.Group] = g.Removed
 		}
 		return byGroup
 	}
-	for _, g := range node.RecordUseOf(database.Key(scope, nil)).Groups {
+	for _, g := range s.Node.RecordUseOf(database.Key(scope, nil)).Groups {
 		byGroup[g.Group] = g.Own.Removed
 	}
 	return byGroup

@@ -8,11 +8,6 @@ import (
 
 // INFO and CONFIG GET show a tenant the rule of its database in place of the cluster's policy and limit.
 
-// recordCounter is a Node with replicas, see shard.Node.
-type recordCounter interface {
-	RecordUseOf(key []byte) sizing.RecordUse
-}
-
 // tenantDatabase returns the selected database, or else the first one that the user may select. A user with all databases is no
 // tenant in database 0, where administrators and exporters expect the whole node.
 func (c *Client) tenantDatabase() (db int, isTenant bool) {
@@ -45,10 +40,9 @@ func (c *Client) policy() rule.Policy {
 
 // quotaUse returns what the tenant's rule has at this node. Its Quota is 0 if there is none.
 func (c *Client) quotaUse() sizing.RuleUse {
-	node, counts := c.Server.Node.(recordCounter)
-	if !counts || c.tenantRule().MaxBytes == 0 || c.Server.Node.Starting() != nil {
+	if c.tenantRule().MaxBytes == 0 || c.Server.Node.Starting() != nil {
 		return sizing.RuleUse{}
 	}
 	db, _ := c.tenantDatabase()
-	return node.RecordUseOf(database.Key(db, nil)).Total().Own
+	return c.Server.Node.RecordUseOf(database.Key(db, nil)).Total().Own
 }

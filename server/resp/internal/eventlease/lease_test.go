@@ -80,7 +80,8 @@ func (n network) Others() []string {
 	return slices.DeleteFunc(slices.Clone(nodeNames), func(name string) bool { return name == n.self })
 }
 
-func (network) Reachable(string) bool { return true }
+func (network) Reachable(string) bool    { return true }
+func (network) Connection(string) uint64 { return 0 }
 
 func (n network) Tell(ctx context.Context, node string, message []byte) ([]byte, error) {
 	n.calls.Add(1)

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
 )
 
 // This file reads parts of strings that the groups store in pages. See docs/decisions/0102-paged-strings.md.
@@ -97,7 +96,7 @@ func (s *source) stringHere(ctx context.Context, key []byte, root op.Record, at 
 		return 0, false
 	}
 	here = ctx.Err() == nil && s.cfg.Replicas.View(ctx, group, key, bound, s.clock, func(v op.View) {
-		rec, _ := v.(ability.Heads[op.Record]).Peek(key)
+		rec, _ := v.(replicaView).Peek(key)
 		version = rec.Version
 		if version == root.Version {
 			op.ReadString(v, key, root, at, into)

@@ -123,13 +123,19 @@ func (s *source) recordHere(ctx context.Context, w wanted, stamped bool) bool {
 	return s.view(ctx, w, 0)
 }
 
+// replicaView is what each view from [Replicas] has beside op.View.
+type replicaView interface {
+	ability.Heads[op.Record]
+	HasLease(key []byte) bool
+}
+
 func (s *source) lookIn(v op.View) {
 	w := &s.wanted
-	heads := v.(ability.Heads[op.Record])
+	heads := v.(replicaView)
 	head, present := heads.Peek(w.key)
 	s.found = found{Record: head, now: v.Now()}
-	if leases, isGroup := v.(leaseReader); isGroup && !present {
-		s.found.leased = leases.HasLease(w.key)
+	if !present {
+		s.found.leased = heads.HasLease(w.key)
 	}
 	switch {
 	case w.pageKey != nil:

@@ -4,16 +4,6 @@ import "github.com/ringraft/ringraft/internal/sys/reuse"
 
 // A transaction reads keys for many reasons. A read is a use, for the order of eviction, only if the running command says so.
 
-// toucher is the part of shard.Replicas that the released interface lacks.
-type toucher interface{ Touch(key []byte) }
-
-// Touch counts a use of a key. It does not wait for other nodes.
-func Touch(replicas Replicas, key []byte) {
-	if r, counts := replicas.(toucher); counts {
-		r.Touch(key)
-	}
-}
-
 // NoTouch returns Job.NoTouch of the running unit.
 func (t *Tx) NoTouch() bool { return t.noTouch }
 
@@ -34,7 +24,7 @@ func (t *Tx) touch(e *entry) {
 func (t *Tx) countUses() {
 	for _, e := range t.used {
 		if !e.written {
-			Touch(t.source.cfg.Replicas, e.key)
+			t.source.cfg.Replicas.Touch(e.key)
 		}
 	}
 	t.used = reuse.Empty(t.used)

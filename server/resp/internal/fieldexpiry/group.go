@@ -68,9 +68,9 @@ func (g *group) follow(v op.View) (more bool) {
 
 // useIndexOf begins anew if the replica has another index, or no hash with expiring fields.
 func (g *group) useIndexOf(v op.View) {
-	var index *fieldindex.Index
-	if indexed, ok := v.(fieldindex.View); ok && !indexed.FieldIndex().Empty() {
-		index = indexed.FieldIndex()
+	index := v.(fieldindex.View).FieldIndex()
+	if index.Empty() {
+		index = nil
 	}
 	if index == g.index {
 		return

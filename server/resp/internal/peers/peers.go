@@ -38,6 +38,8 @@ type Network interface {
 	Others() []string
 	// Reachable reports whether a node has answered recently.
 	Reachable(node string) bool
+	// Connection returns a number that changes with each new connection to a node.
+	Connection(node string) uint64
 	// Tell sends a message to the front for Redis on another node, and returns the answer.
 	Tell(ctx context.Context, node string, message []byte) ([]byte, error)
 }
@@ -90,13 +92,12 @@ func (s *Set) Has(node string) bool { return slices.Contains(s.Others(), node) }
 func (s *Set) Reachable(node string) bool { return s.network.Reachable(node) }
 
 // Connection identifies the connection to a node. While the number stays the same, the node has not restarted. It is 0 if the node is
-// unreachable, or if the network does not number its connections.
+// unreachable.
 func (s *Set) Connection(node string) uint64 {
-	numbered, ok := s.network.(interface{ Connection(node string) uint64 })
-	if !ok || !s.Reachable(node) {
+	if !s.Reachable(node) {
 		return 0
 	}
-	return numbered.Connection(node)
+	return s.network.Connection(node)
 }
 
 // Tell sends a message to a node and waits for the answer, even if the node is slow. So it belongs in the background.

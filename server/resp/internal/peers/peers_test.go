@@ -25,8 +25,9 @@ type testNetwork struct {
 	calls atomic.Int64
 }
 
-func (n *testNetwork) Others() []string      { return []string{"n2", "n3"} }
-func (n *testNetwork) Reachable(string) bool { return true }
+func (n *testNetwork) Others() []string         { return []string{"n2", "n3"} }
+func (n *testNetwork) Reachable(string) bool    { return true }
+func (n *testNetwork) Connection(string) uint64 { return 0 }
 
 func (n *testNetwork) Tell(ctx context.Context, node string, _ []byte) ([]byte, error) {
 	n.calls.Add(1)

@@ -25,19 +25,17 @@ const (
 	maxSentJobs = 256
 )
 
-// Network reaches the leaders of groups. resp.Node documents the methods.
+// Network reaches the leaders of groups. shard.Node documents the methods.
 type Network interface {
 	peers.Network
+	// Leader returns the node that leads the group of a slot, as far as this node knows, or "". The context ends when the group gets
+	// another leader.
 	Leader(slot uint16) (node string, reign context.Context)
+	// Now returns the node's time in ms since the Unix epoch.
 	Now() int64
-}
-
-// forwardCounter is a Network with metrics.
-type forwardCounter interface{ CountForwarded(requests int) }
-
-// promptNetwork is a Network that refuses late messages. shard.Node documents the method.
-type promptNetwork interface {
+	// TellPromptly is Tell for a message that the other node refuses if it comes late.
 	TellPromptly(ctx context.Context, node string, message []byte) ([]byte, error)
+	CountForwarded(requests int)
 }
 
 // Forwarder sends the jobs of a node to leaders, and finds out their outcomes. All exported fields are required.
@@ -103,14 +101,8 @@ func (f *Forwarder) call(ctx context.Context, job *forwardedJob, slot uint16) (a
 	})
 	defer watch.Stop()
 
-	if counter, counts := f.Network.(forwardCounter); counts {
-		counter.CountForwarded(len(job.Units))
-	}
-	tell := f.Network.Tell
-	if network, hasDeadlines := f.Network.(promptNetwork); hasDeadlines {
-		tell = network.TellPromptly
-	}
-	encoded, err := tell(ctx, host, append([]byte{JobMark}, op.EncodeDetail(job)...))
+	f.Network.CountForwarded(len(job.Units))
+	encoded, err := f.Network.TellPromptly(ctx, host, append([]byte{JobMark}, op.EncodeDetail(job)...))
 	if err == nil {
 		err = op.DecodeDetail(encoded, &answer)
 	}

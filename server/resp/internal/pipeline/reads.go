@@ -3,7 +3,6 @@ package pipeline
 import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
-	"github.com/ringraft/ringraft/server/resp/internal/exec"
 )
 
 // This file runs the reads that are part of no commit. A burst answers them if it can. The other ways can wait, and ask other nodes.
@@ -150,6 +149,6 @@ func (p *Pipeline) touchKeys(u *unit) {
 	}
 	var few [1][]byte
 	for _, key := range u.AppendKeyArgs(few[:0]) {
-		exec.Touch(p.front.Replicas, key)
+		p.front.Replicas.Touch(key)
 	}
 }
