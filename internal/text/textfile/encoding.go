@@ -68,7 +68,7 @@ func (e *EncodingError) Error() string {
 		e.Line, e.Encoding)
 }
 
-func (e *EncodingError) Unwrap() error { return op.ErrRefused }
+func (e *EncodingError) Unwrap() error { return op.Invalid("file", "is not %s", e.Encoding) }
 
 // refuseBinary names the kinds of files that are often given in place of text.
 func refuseBinary(head []byte) error {
