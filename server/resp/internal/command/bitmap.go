@@ -121,7 +121,7 @@ func runBitOp(t *Tx, q Request, r *wire.Reply) error {
 		t.delete(q.Args[1])
 		return nil
 	}
-	if !t.HoldLong(size) {
+	if !t.Memory().HoldLong(size) {
 		return wire.ErrorOf(t.Err())
 	}
 	result, err := t.combineBits(texts, size, combine)

@@ -263,7 +263,7 @@ func (t *Tx) replace(key []byte, event, write string, all [][]byte, n int, r *wi
 		t.delete(key)
 		return nil
 	}
-	err := t.Overwrite(key, func() error { return t.fill(key, write, all) })
-	t.Notify(key, classOf([]byte(write)), event)
+	err := t.Events().Overwrite(key, func() error { return t.fill(key, write, all) })
+	t.Events().Notify(key, classOf([]byte(write)), event)
 	return err
 }

@@ -156,8 +156,8 @@ func runMoveKey(t *Tx, q Request, r *wire.Reply) error {
 	copied, err := t.copyKey(db.Key(name), q.Args[0], false)
 	if copied {
 		t.Remove(q.Args[0])
-		t.Notify(q.Args[0], genericEvents, "move_from")
-		t.Notify(db.Key(name), genericEvents, "move_to")
+		t.Events().Notify(q.Args[0], genericEvents, "move_from")
+		t.Events().Notify(db.Key(name), genericEvents, "move_to")
 	}
 	r.Flag(copied)
 	return err

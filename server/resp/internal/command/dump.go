@@ -48,9 +48,9 @@ func runDump(t *Tx, q Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
-	t.Hold(len(payload))
+	t.Memory().Hold(len(payload))
 	r.LastingRecord(payload, payload != nil)
-	t.Hold(-len(payload))
+	t.Memory().Hold(-len(payload))
 	return nil
 }
 
@@ -64,15 +64,15 @@ func (t *Tx) payloadOf(q Request) ([]byte, error) {
 	held := 0
 	hold := func(bytes int) bool {
 		held += bytes
-		return t.Hold(bytes)
+		return t.Memory().Hold(bytes)
 	}
-	defer func() { t.Hold(-held) }()
+	defer func() { t.Memory().Hold(-held) }()
 	wallNow := func() int64 { return q.Now + q.WallOffset }
 	source := transfer.Collection{Now: wallNow, Do: func(name string, args ...[]byte) (collection.Answer, error) {
 		res := t.run(op.Elements{Key: key, Name: []byte(name), Args: args})
 		a, err := res.ElementsHere()
-		t.Allow(4 * len(a.Value)) // for the pages, the elements and the payload
-		t.TrimPages(key)
+		t.Memory().Allow(4 * len(a.Value)) // for the pages, the elements and the payload
+		t.Collections().TrimPages(key)
 		hold(len(a.Value))
 		if cmp.Or(err, t.Err()) != nil {
 			return a, wire.ErrorOf(cmp.Or(err, t.Err()))
@@ -182,11 +182,11 @@ func runRestore(t *Tx, q Request, r *wire.Reply) error {
 }
 
 // mayUnpack counts the memory of a compressed string.
-func (t *Tx) mayUnpack(length int) bool { return !wire.IsLong(length) || t.Hold(length) }
+func (t *Tx) mayUnpack(length int) bool { return !wire.IsLong(length) || t.Memory().Hold(length) }
 
 func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
 	if p.Type != rdb.String {
-		t.Allow(4 * (p.Size() + wire.ArgCost*p.Len())) // a sorted set has each member twice
+		t.Memory().Allow(4 * (p.Size() + wire.ArgCost*p.Len())) // a sorted set has each member twice
 	}
 	switch {
 	case p.Type != rdb.String && p.Len() == 0 && p.State == nil:
@@ -199,9 +199,9 @@ func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
 	case p.Type == rdb.String && !replace && t.Exists(p.Key):
 		return t.restoreRest(p)
 	case p.Type == rdb.String:
-		t.NotifyRecreation(p.Key)
+		t.Events().NotifyRecreation(p.Key)
 		err := t.putLong(p.Key, op.Record{Value: p.Value, Deadline: p.Deadline}, "")
-		t.Notify(p.Key, genericEvents, "restore")
+		t.Events().Notify(p.Key, genericEvents, "restore")
 		return err
 	case replace:
 		t.Remove(p.Key)
@@ -215,7 +215,7 @@ func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
 		if p.Deadline != 0 {
 			t.SetDeadline(p.Key, p.Deadline)
 		}
-		t.Notify(p.Key, genericEvents, "restore")
+		t.Events().Notify(p.Key, genericEvents, "restore")
 	}
 	return nil
 }
@@ -229,6 +229,6 @@ func (t *Tx) restoreRest(p *rdb.Part) error {
 	if p.Deadline != 0 {
 		t.SetDeadline(p.Key, p.Deadline)
 	}
-	t.Notify(p.Key, genericEvents, "restore")
+	t.Events().Notify(p.Key, genericEvents, "restore")
 	return nil
 }

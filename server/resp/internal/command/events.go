@@ -32,10 +32,10 @@ func (t *Tx) Apply(cmd *Spec, o op.Op) op.Result {
 }
 
 func (t *Tx) apply(cmd *Spec, o op.Op) op.Result {
-	ofCommand := t.Overdraft()
-	t.SetOverdraft(max(ofCommand, op.OverdraftOf(o)))
-	defer t.SetOverdraft(ofCommand)
-	if !t.Notifies() || op.Has(o, op.ReadOnly) {
+	ofCommand := t.WriteSet().Overdraft()
+	t.WriteSet().SetOverdraft(max(ofCommand, op.OverdraftOf(o)))
+	defer t.WriteSet().SetOverdraft(ofCommand)
+	if !t.Events().Named() || op.Has(o, op.ReadOnly) {
 		return t.run(o)
 	}
 	switch e := o.(type) {
@@ -44,13 +44,13 @@ func (t *Tx) apply(cmd *Spec, o op.Op) op.Result {
 	case op.Pop:
 		return t.applyToElements(cmd, e.Element, o)
 	}
-	key, before := t.SlotHash().KeyAt(o.(op.Keyful), 0), t.Writes()
+	key, before := t.SlotHash().KeyAt(o.(op.Keyful), 0), t.WriteSet().Count()
 	res := t.run(o)
-	if t.Writes() == before {
+	if t.WriteSet().Count() == before {
 		return res
 	}
 	for name := range bytes.FieldsSeq(cmd.AppendEvents(nil, o)) {
-		t.Notify(key, name[0], string(name[1:]))
+		t.Events().Notify(key, name[0], string(name[1:]))
 	}
 	return res
 }
@@ -92,18 +92,18 @@ func (cmd *Spec) AppendEvents(b []byte, o op.Op) []byte {
 }
 
 func (t *Tx) applyToElements(cmd *Spec, e op.Element, o op.Op) op.Result {
-	if classOf(e.Name) == byte(collection.Hash) && t.TellsOf(HashEvents) { // the write would remove them silently
+	if classOf(e.Name) == byte(collection.Hash) && t.Events().TellsOf(HashEvents) { // the write would remove them silently
 		RemoveExpiredFields(t.Tx, e.Key)
 	}
 	notify := func(_ op.Result, changed bool) { t.notifyIf(changed, e, cmp.Or(cmd.Event, cmd.Name)) }
 	if cmd.Notify != nil {
 		notify = cmd.Notify(t, e)
 	}
-	before := t.Writes()
+	before := t.WriteSet().Count()
 	res := t.run(o)
-	if changed := t.Writes() != before; res.Err == nil {
+	if changed := t.WriteSet().Count() != before; res.Err == nil {
 		if notify(res, changed); changed && !t.Exists(e.Key) {
-			t.Notify(e.Key, genericEvents, "del")
+			t.Events().Notify(e.Key, genericEvents, "del")
 		}
 	}
 	return res
@@ -113,7 +113,7 @@ func notifyNothing(*Tx, op.Element) func(op.Result, bool) { return func(op.Resul
 
 func (t *Tx) notifyIf(happened bool, e op.Element, event string) {
 	if happened {
-		t.Notify(e.Key, classOf(e.Name), event)
+		t.Events().Notify(e.Key, classOf(e.Name), event)
 	}
 }
 

@@ -22,17 +22,17 @@ func RemoveExpiredFields(t *exec.Tx, key []byte) {
 	write := FieldRemoval(key)
 	removed := false
 	for range removalRounds {
-		before := t.Writes()
+		before := t.WriteSet().Count()
 		t.Run(write)
-		if t.Writes() == before {
+		if t.WriteSet().Count() == before {
 			break
 		}
 		removed = true
-		if t.Large() {
+		if t.Memory().Large() {
 			break
 		}
 	}
 	if removed {
-		t.Notify(key, byte(collection.Hash), "hexpired")
+		t.Events().Notify(key, byte(collection.Hash), "hexpired")
 	}
 }

@@ -362,7 +362,7 @@ func (s *geoSearch) appendCell(found []nearby, t *Tx, c cell) ([]nearby, error) 
 			return nil, err
 		}
 		for _, e := range scoredOf(list) {
-			if distance, inside := s.contains(pointAt(e.score)); inside && !enough() && t.HoldBriefly(scoredCost) {
+			if distance, inside := s.contains(pointAt(e.score)); inside && !enough() && t.Memory().HoldBriefly(scoredCost) {
 				found = append(found, nearby{e, distance / s.unit})
 			}
 		}

@@ -37,7 +37,7 @@ type listReader struct {
 
 // isLongList reports whether so many elements are read in parts.
 func (t *Tx) isLongList(elements int) bool {
-	return elements >= longList || elements >= fewElements && (t.hasLongReply || t.LargeAnswer())
+	return elements >= longList || elements >= fewElements && (t.hasLongReply || t.Collections().LargeAnswer())
 }
 
 // replyList answers a command with a listReader. replyWhole does that without parts.
@@ -46,7 +46,7 @@ func (t *Tx) replyList(q Request, r *wire.Reply, replyWhole func()) error {
 	if handled {
 		return err
 	}
-	fits := t.ReadWithin(wholeBytes, replyWhole)
+	fits := t.Collections().ReadWithin(wholeBytes, replyWhole)
 	if fits {
 		return nil
 	}
@@ -61,7 +61,7 @@ func (t *Tx) replyList(q Request, r *wire.Reply, replyWhole func()) error {
 
 // replyLongList answers a command with a listReader, unless its list is short.
 func (t *Tx) replyLongList(q Request, r *wire.Reply) (handled bool, err error) {
-	if len(q.Args) > 1 && !t.mayBeLongRange(q) || !t.HasPages(q.Args[0]) {
+	if len(q.Args) > 1 && !t.mayBeLongRange(q) || !t.Collections().HasPages(q.Args[0]) {
 		return false, nil
 	}
 	res := t.Run(op.Elements{Key: q.Args[0], Name: []byte(q.list.size)})
@@ -82,7 +82,7 @@ func (t *Tx) readPart(count *int, key []byte, name string, args ...[]byte) (coll
 		return collection.Answer{}, wire.ErrLate
 	}
 	res := t.run(op.Elements{Key: key, Name: []byte(name), Args: args})
-	t.TrimPages(key)
+	t.Collections().TrimPages(key)
 	a, err := res.ElementsHere()
 	if err != nil {
 		return a, wire.ErrorOf(err)
@@ -125,7 +125,7 @@ func digits(n int) []byte { return strconv.AppendInt(nil, int64(n), 10) }
 
 func readMembers(t *Tx, q Request, size int, r *wire.Reply) (bool, error) {
 	if size >= longList {
-		t.ExpectMembers(q.Args[0])
+		t.Locking().ExpectMembers(q.Args[0])
 	}
 	members := r.Gather()
 	defer members.Release()
@@ -254,7 +254,7 @@ func (x *combination) replyLongCombination(t *Tx, r *wire.Reply) (handled bool, 
 	if err != nil || firstLong < 0 || firstLong > 0 && x.kind != "union" {
 		return false, nil
 	}
-	t.ExpectMembers(sets[firstLong].key)
+	t.Locking().ExpectMembers(sets[firstLong].key)
 	members := r.Gather()
 	defer members.Release()
 	switch x.kind {

@@ -21,11 +21,11 @@ func (t *Tx) lookUpSources(q *Request) {
 		t.Trim()
 		exists := t.lookUpSource(q, key)
 		t.Reads.Note(exists)
-		if exists || !t.TellsOf(MissEvents) || q.Has(NoMissEvent) {
+		if exists || !t.Events().TellsOf(MissEvents) || q.Has(NoMissEvent) {
 			continue
 		}
-		for channel, message := range EventMessages(t.TellsOf, key, "keymiss") {
-			t.Publish(exec.Message{Channel: channel, Message: message, Miss: true, Slot: t.SlotHash().SlotOf(key)})
+		for channel, message := range EventMessages(t.Events().TellsOf, key, "keymiss") {
+			t.Messages().Publish(exec.Message{Channel: channel, Message: message, Miss: true, Slot: t.SlotHash().SlotOf(key)})
 		}
 	}
 }

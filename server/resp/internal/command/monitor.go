@@ -58,6 +58,6 @@ func (h *scriptHost) show(cmd *Spec, args [][]byte) {
 	}
 	if line := cmd.MonitorLine(h.db, "lua", args); line != nil {
 		h.shown += len(line)
-		h.Publish(exec.Message{Monitors: true, Message: line})
+		h.Messages().Publish(exec.Message{Monitors: true, Message: line})
 	}
 }

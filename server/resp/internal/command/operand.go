@@ -82,7 +82,7 @@ func (s *setReader) parts(set operand, wanted int64) iter.Seq2[[]scored, error] 
 	return func(yield func([]scored, error) bool) {
 		cursor := 0
 		count := firstPart
-		if !s.t.HasPages(set.key) {
+		if !s.t.Collections().HasPages(set.key) {
 			count = max(set.size, 1)
 		}
 		for {
@@ -116,7 +116,7 @@ func (s *setReader) read(set operand, o op.Elements) (a collection.Answer, size 
 	}
 	s.t.Trim()
 	res := s.t.run(o)
-	s.t.TrimPages(set.key)
+	s.t.Collections().TrimPages(set.key)
 	a, failure := res.ElementsHere()
 	if failure != nil {
 		return a, 0, wire.ErrorOf(failure)

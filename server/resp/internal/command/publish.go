@@ -46,8 +46,8 @@ func runPublish(shard bool) func(*Tx, Request, *wire.Reply) error {
 			return err
 		}
 		m := exec.Message{Shard: shard, Channel: q.Args[0], Message: q.Args[1]}
-		t.Publish(m)
-		r.Integer(t.Receivers(m, t.client.Receivers))
+		t.Messages().Publish(m)
+		r.Integer(t.Messages().Receivers(t.Context(), m, t.client.Receivers))
 		return nil
 	}
 }

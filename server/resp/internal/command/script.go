@@ -106,8 +106,8 @@ func (t *Tx) runScript(q Request, text string, flags scriptFlags, r *wire.Reply,
 		return err
 	}
 	if !flags.readOnly {
-		t.SetWritingScript(text)
-		defer t.SetWritingScript("")
+		t.Locking().SetWritingScript(text)
+		defer t.Locking().SetWritingScript("")
 	}
 	host := &scriptHost{Tx: t, db: q.DB, readOnly: flags.readOnly, guard: guard, reply: t.client.NewReply(2)}
 	host.reply.MaySpoolLists = true
@@ -218,13 +218,13 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 
 // Adopt counts the memory of a long string for the client, and reports whether it has.
 func (h *scriptHost) Adopt(length int) bool {
-	return wire.IsLong(length) && h.Limits().TakesLongValues() && h.HoldLong(length)
+	return wire.IsLong(length) && h.Limits().TakesLongValues() && h.Memory().HoldLong(length)
 }
 
 // Missing, NextPart and Lend give a long list to the script.
 
 func (h *scriptHost) Missing() int        { return h.reply.SpooledBytes() }
-func (h *scriptHost) Lend(bytes int) bool { return h.HoldUnlimited(bytes) }
+func (h *scriptHost) Lend(bytes int) bool { return h.Memory().HoldUnlimited(bytes) }
 
 func (h *scriptHost) NextPart() ([]byte, error) {
 	err := h.reply.NextPart()

@@ -163,7 +163,7 @@ func (t *Tx) inputOfSort(key []byte, kind string) (all [][]byte, err error) {
 	if kind == "zset" {
 		read = "zrange"
 	}
-	switch paged := t.HasPages(key); {
+	switch paged := t.Collections().HasPages(key); {
 	case !paged && kind == "set":
 		return t.list(key, "smembers")
 	case !paged:
@@ -186,7 +186,7 @@ func (t *Tx) inputOfSort(key []byte, kind string) (all [][]byte, err error) {
 		if input > op.MaxTxnBytes {
 			return nil, wire.LimitError(fmt.Sprintf("ERR the input of SORT is too long: the limit is %d bytes", op.MaxTxnBytes))
 		}
-		if !t.HoldBriefly(size + sortedCost*len(part)) {
+		if !t.Memory().HoldBriefly(size + sortedCost*len(part)) {
 			return nil, wire.ErrorOf(t.Err())
 		}
 		all = append(all, part...)
@@ -287,7 +287,7 @@ func (t *Tx) byPattern(db DB, pattern, element []byte) ([]byte, error) {
 		return append([]byte{}, res.Value...), nil
 	}
 	rec, found := t.Lookup(key)
-	if !t.HoldBriefly(len(rec.Value)) { // each element gets a copy
+	if !t.Memory().HoldBriefly(len(rec.Value)) { // each element gets a copy
 		return nil, wire.ErrorOf(t.Err())
 	}
 	if !found || rec.Tree {

@@ -189,7 +189,7 @@ func (o *setOptions) store(t *Tx, key, value []byte, deadline int64) (err error)
 	rec.Protected, rec.Tree = rec.Protected && !rec.Tree, false
 	if err = t.put(key, rec, "set"); err == nil && deadline > t.Now() {
 		t.FixDeadline(key, ifAbsolute(o.expiry, deadline))
-		t.Notify(key, genericEvents, "expire")
+		t.Events().Notify(key, genericEvents, "expire")
 	}
 	return err
 }

@@ -60,15 +60,15 @@ func NewTx(t *exec.Tx, c Client) *Tx { return &Tx{Tx: t, client: c} }
 // Execute runs a command, and appends its reply. After an error, the caller must drop what the command has written and appended.
 func (t *Tx) Execute(q Request, r *wire.Reply) error {
 	t.Trim()
-	defer t.ReleaseBrief()
+	defer t.Memory().ReleaseBrief()
 	q.Now = t.Now()
 	q.WallOffset = t.WallOffset()
-	t.SetTouching(q.Touches(t.NoTouch()))
-	defer t.SetTouching(false)
-	defer t.SetWriting(t.Writing())
-	t.SetWriting(t.Writing() || q.Has(Write))
+	t.Uses().SetTouching(q.Touches(t.Uses().NoTouch()))
+	defer t.Uses().SetTouching(false)
+	defer t.Memory().SetWriting(t.Memory().Writing())
+	t.Memory().SetWriting(t.Memory().Writing() || q.Has(Write))
 	t.lookUpSources(&q)
-	t.SetOverdraft(t.overdraftOf(q.Spec))
+	t.WriteSet().SetOverdraft(t.overdraftOf(q.Spec))
 	if q.Op != nil && !q.Has(Deletes) {
 		o, render, err := q.Op(q)
 		if err != nil {
@@ -198,7 +198,7 @@ func (t *Tx) putWith(store func([]byte, op.Record) *op.Error, key []byte, rec op
 		return wire.LimitError(wire.ErrorOf(err))
 	}
 	if event != "" {
-		t.Notify(key, stringEvents, event)
+		t.Events().Notify(key, stringEvents, event)
 	}
 	return nil
 }
@@ -208,13 +208,13 @@ func (t *Tx) delete(key []byte) bool { return Delete(t.Tx, key) }
 
 // Delete is that for handlers.
 func Delete(t *exec.Tx, key []byte) bool {
-	existed, listed := t.DeleteListed(key)
+	existed, listed := t.Locking().DeleteListed(key)
 	if listed {
 		return existed
 	}
 	existed = t.Remove(key)
 	if existed {
-		t.Notify(key, genericEvents, "del")
+		t.Events().Notify(key, genericEvents, "del")
 	}
 	return existed
 }
@@ -226,13 +226,13 @@ func (t *Tx) endAt(key []byte, deadline int64) {
 		return
 	}
 	t.SetDeadline(key, deadline)
-	t.Notify(key, genericEvents, "expire")
+	t.Events().Notify(key, genericEvents, "expire")
 }
 
 // persist removes the deadline of the record at key.
 func (t *Tx) persist(key []byte) {
 	t.SetDeadline(key, 0)
-	t.Notify(key, genericEvents, "persist")
+	t.Events().Notify(key, genericEvents, "persist")
 }
 
 // Typed reports whether there is a record at key. The error says that it has none of the types.

@@ -139,16 +139,16 @@ func (b *batch) attempt(try int) (settled bool) {
 	if t.source.lock != nil {
 		t.source.lock.release(res.Err == nil && !res.Unmet)
 	}
-	b.tellGuests(t, &res)
+	t.guests.finish(&res, &b.seen)
 	switch {
 	case res.Err == errNeedsLock:
 		j := b.jobs[0]
-		j.scope = t.scopeOfRun()
+		j.scope = t.locking.scopeOfRun()
 		j.Long = true
 		j.ctx = j.whole
 		b.leave(1, alone, nil)
 		return true
-	case res.Unmet && n == 1 && len(t.entries) == 1 && t.writes == 0 && !t.source.fresh && t.source.lock == nil: // a fresh read needs no commit, and holds nobody up
+	case res.Unmet && n == 1 && len(t.entries) == 1 && t.writeSet.Count() == 0 && !t.source.fresh && t.source.lock == nil: // a fresh read needs no commit, and holds nobody up
 		b.jobs[0].ReadOnly = true
 		b.leave(1, alone, nil)
 		return true
@@ -174,8 +174,8 @@ func (b *batch) attempt(try int) (settled bool) {
 	case res.Err.Is(op.ErrRefused) && n > 1: // perhaps because of one of them
 		b.leave(n, alone, nil)
 		return true
-	case res.Err == nil && len(t.messages) > 0:
-		b.publish(t)
+	case res.Err == nil && t.messages.count() > 0:
+		t.messages.send(b.Executor, t.source.groups)
 	}
 	b.committed = n
 	b.leave(n, over, res.Err)

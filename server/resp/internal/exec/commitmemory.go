@@ -17,38 +17,43 @@ const (
 )
 
 // prepay notes that a string of so many bytes is stored. As far as the request is that large, the string is taken for one of its arguments.
-func (t *Tx) prepay(length int) {
-	if t.storesCopy || t.isLong(length) { // the charge of a long one stands for its draft
+func (m *Memory) prepay(length int) {
+	if m.isLong(length) { // the charge of a long one stands for its draft
 		return
 	}
-	paired := min(length, t.unpaired)
-	t.unpaired -= paired
-	t.prepaid += paired
+	paired := min(length, m.unpaired)
+	m.unpaired -= paired
+	m.prepaid += paired
 }
 
 // reserveCommit gets the memory for the copies of a transaction. After ErrMemory, the job must wait and run again.
 func (t *Tx) reserveCommit(txn *op.Txn, j *Job) *op.Error {
-	if t.shared || t.held <= smallCommit {
+	if t.shared || t.memory.heldBytes() <= smallCommit {
 		return nil
 	}
 	source := t.sourceBytes()
-	copies := operationCost * txn.NumSlots()
-	ofRun := t.chargedBytes() + copies
-	size := txn.Size()
-	if t.allowance > 0 { // long values have reserved their copies
-		size = min(size, max(t.changed-t.pieces, 0))
-	}
-	t.forgetRun(txn)
-	t.held += copies + 2*size
-	t.pieces += size
-	var shortage error
-	needed := j.Memory.Try(func() { shortage = t.memory.Await(max(t.chargedBytes(), ofRun)) })
+	needed, shortage := t.memory.awaitCommit(txn, func() { t.forgetRun(txn) })
 	if shortage != nil {
-		j.Need = t.needOfCommit(needed, txn)
+		j.Need = t.memory.needOfCommit(needed, t.onlyDeletes(), txn)
 		j.Memory.SetSource(source)
 		return ErrMemory
 	}
 	return nil
+}
+
+// awaitCommit counts the copies of a transaction, after forgetRun has released what they replace. needed is as for try.
+func (m *Memory) awaitCommit(txn *op.Txn, forgetRun func()) (needed int64, shortage error) {
+	copies := operationCost * txn.NumSlots()
+	ofRun := m.chargedBytes() + copies
+	size := txn.Size()
+	if m.allowance > 0 { // long values have reserved their copies
+		size = min(size, max(m.changed-m.pieces, 0))
+	}
+	forgetRun()
+	m.held += copies + 2*size
+	m.pieces += size
+	needed = m.part.Account.Try(func() { shortage = m.part.Await(max(m.chargedBytes(), ofRun)) })
+	return needed, shortage
 }
 
 // forgetRun drops the entries, so that the copies of the commit can have their memory. Lists and drafts still need them.
@@ -56,16 +61,14 @@ func (t *Tx) forgetRun(txn *op.Txn) {
 	if t.source.lock != nil || slices.ContainsFunc(txn.Then, needsDraft) {
 		return
 	}
-	t.leastOverdraft = t.commitOverdraft()
+	t.writeSet.forgetEntries(t.commitOverdraft())
 	t.remains = t.footprint()
 	for _, e := range t.entries {
-		t.held -= entryCost + e.readBytes() - footprintCost
+		t.memory.release(entryCost + e.readBytes() - footprintCost)
 	}
 	t.entryTable = &entryTable{byKey: map[string]*entry{}}
-	t.undo = nil
-	t.written = nil
-	t.used = nil
-	t.trimming.loaded = nil
+	t.uses.forgetEntries()
+	t.trimmer.forgetLoaded()
 	t.source.ahead = readAhead{}
 }
 
@@ -79,9 +82,9 @@ func (e *entry) readBytes() int {
 }
 
 // leavePiecesToRecords returns the memory that the commit's pieces take among the records. Otherwise the node would evict for them twice.
-func (t *Tx) leavePiecesToRecords() {
-	if t.pieces > 0 {
-		t.memory.Set(max(t.chargedBytes()-t.pieces, 0))
-		t.memory.Account.Keep()
+func (m *Memory) leavePiecesToRecords() {
+	if m.pieces > 0 {
+		m.part.Set(max(m.chargedBytes()-m.pieces, 0))
+		m.part.Account.Keep()
 	}
 }

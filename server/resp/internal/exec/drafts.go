@@ -106,7 +106,7 @@ func (d *drafts) fill(draft *op.DraftString, e *entry, size int64) *op.Error {
 // abandoned reports whether the client has left, or the node that has forwarded the job will run it itself.
 func (d *drafts) abandoned(t *Tx) bool {
 	err := d.job.whole.Err()
-	return errors.Is(err, context.Canceled) || err != nil && len(t.receipts) > 0
+	return errors.Is(err, context.Canceled) || err != nil && len(t.forwarding.storedReceipts()) > 0
 }
 
 // part returns the bytes of the string from a position on and before another.

@@ -16,7 +16,7 @@ func (t *Tx) footprint() *footprint {
 	if t.remains != nil {
 		return t.remains
 	}
-	f := footprint{keys: make([][]byte, len(t.entries)), skew: t.largestSkew()}
+	f := footprint{keys: make([][]byte, len(t.entries)), skew: t.readSet().largestSkew()}
 	for i, e := range t.entries {
 		f.keys[i] = e.key
 		if e.stored.Deadline != 0 {

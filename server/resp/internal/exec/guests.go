@@ -28,33 +28,24 @@ func (t *Tx) AddGuest(seen *caller.Seen, end func(err *op.Error)) {
 	t.guests = append(t.guests, guest{seen: seen, end: end})
 }
 
-// WrittenCollections returns the keys of the collections that the running unit has written, and that still exist.
-func (t *Tx) WrittenCollections() (keys [][]byte) {
-	listed := map[*entry]bool{}
-	for _, e := range t.written {
-		if e.written && e.present && e.Tree && !listed[e] {
-			listed[e] = true
-			keys = append(keys, e.key)
-		}
-	}
-	return keys
-}
+// guests learn the outcome of their transaction exactly once.
+type guests []guest
 
-// dismissGuests tells the guests that the transaction is dropped.
-func (t *Tx) dismissGuests() {
-	for _, g := range t.guests {
+// dismiss tells them that the transaction is dropped.
+func (all guests) dismiss() {
+	for _, g := range all {
 		g.end(errAlone)
 	}
 }
 
-// tellGuests passes on the result of the commit.
-func (x *Executor) tellGuests(t *Tx, res *op.Result) {
-	for _, g := range t.guests {
+// finish passes on the result of the commit. seen includes that commit.
+func (all guests) finish(res *op.Result, seen *caller.Seen) {
+	for _, g := range all {
 		if res.Unmet {
 			g.end(errContention())
 			continue
 		}
-		g.seen.Join(&x.seen)
+		g.seen.Join(seen)
 		g.end(res.Err)
 	}
 }

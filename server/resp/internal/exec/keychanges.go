@@ -8,7 +8,7 @@ import "github.com/ringraft/ringraft/internal/op"
 func (t *Tx) Written(key []byte) (rec op.Record, present, written bool) {
 	e := t.byKey[string(key)]
 	if e == nil || !e.written {
-		return op.Record{}, false, t.listed.has(key)
+		return op.Record{}, false, t.locking.isListed(key)
 	}
 	return e.Record, e.present, true
 }

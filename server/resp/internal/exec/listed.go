@@ -15,9 +15,10 @@ import (
 const listBytes = 1 << 20
 
 // DeleteListed deletes a key under a prefix lock, with its keyspace event. If ok is false, the caller must delete it in the usual way.
-func (t *Tx) DeleteListed(key []byte) (existed, ok bool) {
-	t.deletes = true
-	if t.source.lock == nil || !t.mayList(key) {
+func (k *Locking) DeleteListed(key []byte) (existed, ok bool) {
+	t := k.tx
+	k.deletes = true
+	if t.source.lock == nil || !k.mayList(key) {
 		return false, false
 	}
 	e := t.byKey[string(key)]
@@ -26,64 +27,70 @@ func (t *Tx) DeleteListed(key []byte) (existed, ok bool) {
 		return false, false
 	case e != nil:
 		existed = e.present
-	case !t.listed.has(key):
-		existed = t.isStored(key)
+	case !k.listed.has(key):
+		existed = k.isStored(key)
 	}
 	if !existed {
 		return false, true
 	}
-	added := t.listed.add(key)
+	added := k.listed.add(key)
 	if !added {
 		return false, false
 	}
 	if e != nil {
-		t.showListed(e)
+		k.showListed(e)
 	}
-	t.writes++
-	t.checkOrder(key)
-	t.HoldUnlimited(listedCost + len(key))
+	t.writeSet.countOther()
+	k.checkOrder(key)
+	t.memory.HoldUnlimited(listedCost + len(key))
 	return true, true
 }
 
-func (t *Tx) mayList(key []byte) bool {
+func (k *Locking) mayList(key []byte) bool {
+	t := k.tx
 	permitted := t.user.MayAll() || t.user.Writes(key)
 	return permitted && t.err == nil && op.KindOf(key) == op.ValueKind && t.limits.CheckKey(key) == nil
 }
 
+func (k *Locking) isListed(key []byte) bool { return k.listed.has(key) }
+
+// listEnd returns a position for unlist.
+func (k *Locking) listEnd() int { return k.listed.end() }
+
 // showListed makes the entry of a listed key deleted. No savepoint takes that back, unless it takes back the listing.
-func (t *Tx) showListed(e *entry) {
-	t.fetch(e)
+func (k *Locking) showListed(e *entry) {
+	k.tx.fetch(e)
 	e.assembled.bytes = nil
 	e.draft = draft{written: true, valued: true}
-	if t.named {
+	if k.tx.events.Named() {
 		e.events = [][]byte{[]byte("gdel")}
 	}
 }
 
 // unlist takes back the listings behind a position.
-func (t *Tx) unlist(position int) {
-	for key := range t.listed.since(position) {
-		if e := t.byKey[string(key)]; e != nil {
+func (k *Locking) unlist(position int) {
+	for key := range k.listed.since(position) {
+		if e := k.tx.byKey[string(key)]; e != nil {
 			e.reset()
 		}
 	}
-	t.listed.truncate(position)
+	k.listed.truncate(position)
 }
 
 // Listed ranges over the deleted keys that [Tx.KeyChanges] leaves out.
-func (t *Tx) Listed(yield func(key []byte) bool) {
-	for key := range t.listed.since(0) {
-		if t.byKey[string(key)] == nil && !yield(key) {
+func (k *Locking) Listed(yield func(key []byte) bool) {
+	for key := range k.listed.since(0) {
+		if k.tx.byKey[string(key)] == nil && !yield(key) {
 			return
 		}
 	}
 }
 
 // sendLists stores the listed keys in their groups. It lets txn require the lists and the lock, and end the lock.
-func (t *Tx) sendLists(txn *op.Txn) *op.Error {
-	l := t.source.lock
-	for key := range t.Listed {
-		g := l.groups[t.source.groupOfKey(key)]
+func (k *Locking) sendLists(txn *op.Txn) *op.Error {
+	l := k.tx.source.lock
+	for key := range k.Listed {
+		g := l.groups[k.tx.source.groupOfKey(key)]
 		g.list = prefixlock.Append(g.list, key)
 		if len(g.list) < listBytes {
 			continue
@@ -120,9 +127,9 @@ func (l *prefixLock) sendList(g *lockedGroup) *op.Error {
 }
 
 // observeListed tells a job of the listed keys, whose new versions are unknown.
-func (t *Tx) observeListed(j *Job) {
+func (k *Locking) observeListed(j *Job) {
 	unknown := op.Fail(op.UnknownOutcome("the version of a listed key"))
-	for key := range t.Listed {
+	for key := range k.Listed {
 		j.Observe(op.Delete{Key: key}, &unknown)
 	}
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/memory/claim"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
 // This file has what a transaction needs for values that fit into no message. Only the node's memory limits them: each raises the limits
@@ -14,22 +13,6 @@ import (
 
 // maxAllowance bounds a transaction at a node that does not count memory, in bytes.
 const maxAllowance = 4 * op.MaxStagedBytes
-
-// Allow raises the limits of the transaction by n bytes, unless the cluster takes no long values.
-func (t *Tx) Allow(n int) {
-	if t.limits.TakesLongValues() {
-		t.allowance = min(t.allowance+n, maxAllowance)
-		t.writesMuch = t.writesMuch || t.writing
-	}
-}
-
-// HoldLong is Hold for a value of n bytes that the caller is about to make. It counts only a long one: Put counts the others.
-func (t *Tx) HoldLong(n int) bool {
-	if !t.isLong(n) {
-		return t.err == nil
-	}
-	return t.Hold(n)
-}
 
 // longClaim describes a commit whose quotas must be checked before any replica evicts for its parts. For other commits it is empty.
 func (t *Tx) longClaim() (c claim.Claim) {
@@ -46,7 +29,7 @@ func (t *Tx) longClaim() (c claim.Claim) {
 }
 
 func (t *Tx) writesLong() bool {
-	return wire.IsLong(t.allowance+t.changed) || slices.ContainsFunc(t.entries, func(e *entry) bool { return e.written && e.isLongString() })
+	return t.memory.changesLong() || slices.ContainsFunc(t.entries, func(e *entry) bool { return e.written && e.isLongString() })
 }
 
 // growth returns by how much the commit lets the key grow at least.
@@ -88,7 +71,7 @@ func (e *entry) collectionGrowth() claim.Write {
 
 // sourceBytes returns about how much memory the records take that the transaction has read.
 func (t *Tx) sourceBytes() (bytes int) {
-	if t.trimming.forgotPages {
+	if t.trimmer.hasForgottenPages() {
 		bytes = 2 * keptPageBytes // enough to count as long
 	}
 	for _, e := range t.entries {
@@ -104,9 +87,7 @@ func (t *Tx) sourceBytes() (bytes int) {
 	return bytes
 }
 
-func (t *Tx) isLong(length int) bool { return wire.IsLong(length) && t.limits.TakesLongValues() }
-
-func (e *entry) isLongString() bool { return !e.Tree && e.tx.isLong(e.length()) }
+func (e *entry) isLongString() bool { return !e.Tree && e.tx.memory.isLong(e.length()) }
 
 // longRecord reads a record or page in parts, because it fits into no message.
 func (t *Tx) longRecord(key []byte) (found, *op.Error) {
@@ -128,7 +109,7 @@ func (t *Tx) longRecord(key []byte) (found, *op.Error) {
 				whole.Value = t.source.found.Value
 				return whole, nil
 			}
-			if !t.Hold(length) {
+			if !t.memory.Hold(length) {
 				return found{}, t.err
 			}
 			whole.Value = make([]byte, 0, length)

@@ -16,40 +16,44 @@ type Need struct {
 }
 
 // Writing reports whether the running command is one that writes, or belongs to a long request that may write.
-func (t *Tx) Writing() bool { return t.writing }
+func (m *Memory) Writing() bool { return m.writing }
 
 // SetWriting sets what Writing returns.
-func (t *Tx) SetWriting(writing bool) { t.writing = writing }
+func (m *Memory) SetWriting(writing bool) { m.writing = writing }
 
-func (t *Tx) needOfRun(bytes int64) Need {
+// expectMuch notes a change that must work even if it exceeds the node's memory for requests.
+func (m *Memory) expectMuch() { m.writesMuch = true }
+
+func (m *Memory) needOfRun(bytes int64, onlyDeletes bool) Need {
 	need := Need{Bytes: bytes}
-	onlyDeletes := t.deletes && t.leastOverdraft == op.FullOverdraft
-	if t.writesMuch || onlyDeletes {
+	if m.writesMuch || onlyDeletes {
 		need.Evictable = bytes
 	}
 	return need
 }
 
-func (t *Tx) needOfCommit(bytes int64, txn *op.Txn) Need {
-	need := t.needOfRun(bytes)
+func (m *Memory) needOfCommit(bytes int64, onlyDeletes bool, txn *op.Txn) Need {
+	need := m.needOfRun(bytes, onlyDeletes)
 	need.Complete = true
-	if t.changed > 0 {
+	if m.changed > 0 {
 		need.Evictable = max(need.Evictable, budget.EvictableFor(txn.Size()))
 	}
 	return need
 }
 
+func (t *Tx) onlyDeletes() bool { return t.locking.hasDeleted() && t.writeSet.needsNoRoom() }
+
 // HoldBriefly is Hold for what a command reads in order to compute its result. No keys are evicted for that, even if it is long.
-func (t *Tx) HoldBriefly(n int) bool {
-	before := t.writesMuch
-	held := t.Hold(n)
-	t.writesMuch = before
-	t.brief += n
+func (m *Memory) HoldBriefly(n int) bool {
+	before := m.writesMuch
+	held := m.Hold(n)
+	m.writesMuch = before
+	m.brief += n
 	return held
 }
 
 // ReleaseBrief ends HoldBriefly, after a command.
-func (t *Tx) ReleaseBrief() {
-	t.held -= t.brief
-	t.brief = 0
+func (m *Memory) ReleaseBrief() {
+	m.held -= m.brief
+	m.brief = 0
 }

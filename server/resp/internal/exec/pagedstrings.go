@@ -67,7 +67,7 @@ func (e *entry) readBlocks(at int, into []byte) {
 		number := uint64(at / remoteBlock)
 		block := e.storedPages[number]
 		if block == nil {
-			if !t.Hold(remoteBlock) {
+			if !t.memory.Hold(remoteBlock) {
 				return
 			}
 			block = make([]byte, remoteBlock)

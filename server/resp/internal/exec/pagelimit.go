@@ -9,7 +9,8 @@ type pageLimit struct {
 // beyondLimit is the panic that stops such a read.
 type beyondLimit struct{}
 
-func (l *pageLimit) count(page []byte) {
+func (c *Collections) countPage(page []byte) {
+	l := &c.pageLimit
 	if !l.isSet {
 		return
 	}
@@ -21,14 +22,14 @@ func (l *pageLimit) count(page []byte) {
 
 // ReadWithin calls read, and reports whether its pages had at most so many bytes. Otherwise it has stopped read halfway. So read must
 // change nothing before it has its answer.
-func (t *Tx) ReadWithin(bytes int, read func()) (fits bool) {
-	t.pageLimit = pageLimit{isSet: true, left: bytes}
+func (c *Collections) ReadWithin(bytes int, read func()) (fits bool) {
+	c.pageLimit = pageLimit{isSet: true, left: bytes}
 	defer func() {
-		t.pageLimit = pageLimit{}
+		c.pageLimit = pageLimit{}
 		switch cause := recover(); cause {
 		case nil:
 		case beyondLimit{}:
-			t.workspace = nil // the command has stopped in it
+			c.workspace = nil // the command has stopped in it
 		default:
 			panic(cause)
 		}

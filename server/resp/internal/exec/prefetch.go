@@ -11,24 +11,22 @@ import (
 // prefetchedBytes is how many bytes of values may come with the heads of one batch. The jobs may never read them.
 const prefetchedBytes = 1 << 20
 
-// prefetch reads the remote records of the jobs that fit into the transaction.
-func (t *Tx) prefetch(jobs []*Job) {
-	s := t.source
+// prefetch reads the remote records of the jobs that fit into the transaction. named is Events.Named.
+func (s *source) prefetch(jobs []*Job, named bool) {
 	if s.cfg.ReadBatches == nil || s.fresh || s.cfg.Cluster.Served(op.Fresh) != op.Fresh {
 		return
 	}
-	keys := t.remoteReadsOf(jobs)
+	keys := s.remoteReadsOf(jobs, named)
 	if len(keys) > 1 {
 		s.prefetched = s.inspectTogether(keys)
 	}
 }
 
-func (t *Tx) remoteReadsOf(jobs []*Job) (keys [][]byte) {
-	s := t.source
+func (s *source) remoteReadsOf(jobs []*Job, named bool) (keys [][]byte) {
 	used := 0
 	for _, j := range jobs {
 		reads := j.Reads
-		if t.named && j.ReadsNothingElse { // the events of a write depend on the old record
+		if named && j.ReadsNothingElse { // the events of a write depend on the old record
 			reads = j.Keys
 		}
 		for _, key := range reads {

@@ -30,9 +30,10 @@ type slotKeys struct {
 }
 
 // isStored reports whether there is a record at a key, and keeps nothing. It needs a prefix lock.
-func (t *Tx) isStored(key []byte) bool {
+func (k *Locking) isStored(key []byte) bool {
+	t := k.tx
 	s := t.source
-	t.lockKey(key)
+	k.lockKey(key)
 	if t.err != nil {
 		return false
 	}
@@ -40,7 +41,7 @@ func (t *Tx) isStored(key []byte) bool {
 	if local {
 		return s.found.at(s.due).Version != 0
 	}
-	stored, known := t.lookUpInSlot(key)
+	stored, known := k.lookUpInSlot(key)
 	if known {
 		return stored
 	}
@@ -50,8 +51,8 @@ func (t *Tx) isStored(key []byte) bool {
 }
 
 // lookUpInSlot answers from the list of the key's slot, if that is complete.
-func (t *Tx) lookUpInSlot(key []byte) (stored, known bool) {
-	s := t.source
+func (k *Locking) lookUpInSlot(key []byte) (stored, known bool) {
+	s := k.tx.source
 	if s.lock == nil || !s.hasMissed(key) || op.KindOf(key) != op.ValueKind {
 		return false, false
 	}
@@ -63,13 +64,14 @@ func (t *Tx) lookUpInSlot(key []byte) (stored, known bool) {
 	}
 	keys.reads++
 	if len(keys.cursor) > 0 && keys.reads%readsPerPage == 0 {
-		t.listPage(where, keys)
+		k.listPage(where, keys)
 	}
 	_, stored = keys.hashes[maphash.Bytes(keys.seed, key)]
 	return stored, len(keys.cursor) == 0
 }
 
-func (t *Tx) listPage(where slotRange, keys *slotKeys) {
+func (k *Locking) listPage(where slotRange, keys *slotKeys) {
+	t := k.tx
 	prefix := t.source.lock.job.scope.prefixes[where.prefix]
 	res := t.source.ask(t.ctx, op.Scan{Prefix: prefix, Cursor: keys.cursor, Last: where.slot, Limit: op.MaxKeys})
 	t.fail(res.Err)
@@ -77,5 +79,5 @@ func (t *Tx) listPage(where slotRange, keys *slotKeys) {
 	for _, it := range res.Items {
 		keys.hashes[maphash.Bytes(keys.seed, it.Key)] = struct{}{}
 	}
-	t.HoldUnlimited(hashCost * len(res.Items))
+	t.memory.HoldUnlimited(hashCost * len(res.Items))
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"slices"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
@@ -54,10 +53,20 @@ type storedReceipt struct {
 	now, deadline int64
 }
 
-func (t *Tx) loadReceipt(key []byte) storedReceipt {
-	e := t.loadWith(key, cheapValue)
-	t.loadValue(e)
-	stored := storedReceipt{now: t.Now() + e.shift, deadline: shifted(e.Deadline, e.shift)}
+// Forwarding has what a transaction needs for the jobs that other nodes have forwarded.
+type Forwarding struct {
+	tx         *Tx
+	receipts   []op.Set // no rollback takes them back
+	confinedTo uint64   // the group of the running unit, or 0
+}
+
+func (f *Forwarding) storedReceipts() []op.Set { return f.receipts }
+func (f *Forwarding) isConfined() bool         { return f.confinedTo != 0 }
+
+func (f *Forwarding) loadReceipt(key []byte) storedReceipt {
+	e := f.tx.loadWith(key, cheapValue)
+	f.tx.loadValue(e)
+	stored := storedReceipt{now: f.tx.Now() + e.shift, deadline: shifted(e.Deadline, e.shift)}
 	if len(e.Value) >= sequenceBytes {
 		stored.sequence = binary.BigEndian.Uint64(e.Value)
 		stored.results = e.Value[sequenceBytes:]
@@ -66,38 +75,38 @@ func (t *Tx) loadReceipt(key []byte) storedReceipt {
 }
 
 // storeReceipt replaces what an earlier unit has stored at key.
-func (t *Tx) storeReceipt(key, value []byte, deadline int64) {
+func (f *Forwarding) storeReceipt(key, value []byte, deadline int64) {
 	set := op.Set{Key: key, Value: value, TTL: ReceiptTime.Milliseconds(), Deadline: deadline, Rationed: true}
-	last := len(t.receipts) - 1
-	if last >= 0 && bytes.Equal(t.receipts[last].Key, key) {
-		t.receipts = t.receipts[:last]
+	last := len(f.receipts) - 1
+	if last >= 0 && bytes.Equal(f.receipts[last].Key, key) {
+		f.receipts = f.receipts[:last]
 	}
-	t.receipts = append(t.receipts, set)
-	t.writes++
+	f.receipts = append(f.receipts, set)
+	f.tx.writeSet.countOther()
 }
 
 // Decline ends the run. The running unit fails with a refusal.
-func (t *Tx) Decline() { t.fail(errDeclined) }
+func (f *Forwarding) Decline() { f.tx.fail(errDeclined) }
 
 // Confine declines the running unit as soon as it uses a key outside a group.
-func (t *Tx) Confine(group uint64) { t.confinedTo = group }
+func (f *Forwarding) Confine(group uint64) { f.confinedTo = group }
 
-func (t *Tx) checkConfinement(key []byte) {
-	m := t.source.groups
-	if t.confinedTo != 0 && m.GroupOf(m.SlotOf(key)) != t.confinedTo {
-		t.Decline()
+func (f *Forwarding) checkConfinement(key []byte) {
+	m := f.tx.source.groups
+	if f.confinedTo != 0 && m.GroupOf(m.SlotOf(key)) != f.confinedTo {
+		f.Decline()
 	}
 }
 
 // PutReceipt adds a receipt to the commit, or declines. value begins with the Header. The unit must not roll back afterwards.
-func (t *Tx) PutReceipt(r Receipt, value []byte) {
-	stored := t.loadReceipt(r.Key)
+func (f *Forwarding) PutReceipt(r Receipt, value []byte) {
+	stored := f.loadReceipt(r.Key)
 	age := time.Duration(stored.now-r.Sent) * time.Millisecond
-	if stored.sequence >= r.Sequence || age.Abs() > maxTransit || len(value) > min(MaxReceipt, t.limits.MaxValue) {
-		t.Decline()
+	if stored.sequence >= r.Sequence || age.Abs() > maxTransit || len(value) > min(MaxReceipt, f.tx.limits.MaxValue) {
+		f.Decline()
 		return
 	}
-	t.storeReceipt(r.Key, value, max(r.deadline(), stored.deadline))
+	f.storeReceipt(r.Key, value, max(r.deadline(), stored.deadline))
 }
 
 // Resolve returns the results in a receipt. If there are none, the job has had no effect, and never will. After an error, its outcome
@@ -107,9 +116,9 @@ func (x *Executor) Resolve(r Receipt, seen *caller.Seen) (results []byte, err *o
 	defer cancel()
 	var stored storedReceipt
 	run := func(t *Tx, _ int) bool {
-		stored = t.loadReceipt(r.Key)
+		stored = t.forwarding.loadReceipt(r.Key)
 		if stored.sequence < r.Sequence {
-			t.storeReceipt(r.Key, r.Header(), max(stored.now, r.Sent)+fenceTime.Milliseconds())
+			t.forwarding.storeReceipt(r.Key, r.Header(), max(stored.now, r.Sent)+fenceTime.Milliseconds())
 		}
 		return false
 	}
@@ -125,36 +134,10 @@ func (x *Executor) Resolve(r Receipt, seen *caller.Seen) (results []byte, err *o
 	return nil, nil
 }
 
-// WrittenKeys returns the keys that the running unit has written. It may have a key twice.
-func (t *Tx) WrittenKeys() (keys [][]byte) {
-	for _, e := range t.written {
-		if e.written {
-			keys = append(keys, e.key)
-		}
-	}
-	return keys
-}
-
 // Channel is where a forwarded job has published.
 type Channel struct {
 	Shard bool   `codec:"shard,omitempty"`
 	Name  []byte `codec:"name"`
-}
-
-// DelegateMessages leaves it to the sender of a forwarded job to await the messages since a savepoint. It returns their channels.
-func (t *Tx) DelegateMessages(since Savepoint) (channels []Channel) {
-	for i := since.messages; i < len(t.messages); i++ {
-		m := &t.messages[i]
-		if m.ordered() {
-			m.delegated = true
-			t.delegatedBytes += len(m.Channel) + len(m.Message) + entryCost
-			channels = append(channels, Channel{m.Shard, m.Channel})
-		}
-	}
-	if t.delegatedBytes > maxForwardedMessages {
-		t.Decline()
-	}
-	return slices.CompactFunc(channels, func(a, b Channel) bool { return a.Shard == b.Shard && bytes.Equal(a.Name, b.Name) })
 }
 
 // AwaitMessages waits until the messages of a forwarded job have arrived.

@@ -4,28 +4,39 @@ import "github.com/ringraft/ringraft/internal/sys/reuse"
 
 // A transaction reads keys for many reasons. A read is a use, for the order of eviction, only if the running command says so.
 
+// Uses has the keys that the running unit has used.
+type Uses struct {
+	source   *source
+	noTouch  bool     // see Job.NoTouch
+	touching bool     // see SetTouching
+	used     []*entry // that the replicas have not heard of yet
+}
+
+func (u *Uses) beginUnit(noTouch bool) { u.noTouch = noTouch }
+func (u *Uses) forgetEntries()         { u.used = nil }
+
 // NoTouch returns Job.NoTouch of the running unit.
-func (t *Tx) NoTouch() bool { return t.noTouch }
+func (u *Uses) NoTouch() bool { return u.noTouch }
 
 // SetTouching says whether the keys that are loaded from now on are used.
-func (t *Tx) SetTouching(on bool) { t.touching = on }
+func (u *Uses) SetTouching(on bool) { u.touching = on }
 
-func (t *Tx) touch(e *entry) {
-	if t.touching && e.present && !e.written && !e.touched {
+func (u *Uses) touch(e *entry) {
+	if u.touching && e.present && !e.written && !e.touched {
 		e.touched = true
-		t.used = append(t.used, e)
-		if t.source.lock != nil { // the run is long, and may forget the entry
-			t.countUses()
+		u.used = append(u.used, e)
+		if u.source.lock != nil { // the run is long, and may forget the entry
+			u.count()
 		}
 	}
 }
 
-// countUses ends a unit. The commit moves the keys that it has written.
-func (t *Tx) countUses() {
-	for _, e := range t.used {
+// count ends a unit. The commit moves the keys that it has written.
+func (u *Uses) count() {
+	for _, e := range u.used {
 		if !e.written {
-			t.source.cfg.Replicas.Touch(e.key)
+			u.source.cfg.Replicas.Touch(e.key)
 		}
 	}
-	t.used = reuse.Empty(t.used)
+	u.used = reuse.Empty(u.used)
 }

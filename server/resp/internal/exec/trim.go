@@ -17,74 +17,86 @@ const (
 	trimBytes = 16 << 20
 )
 
-// trimming says when a run forgets next.
-type trimming struct {
-	newPageBytes int
+// trimmer says when a run forgets next.
+type trimmer struct {
+	tx           *Tx
+	newPageBytes int // that were read since it last forgot pages
 	forgotPages  bool
-	atEntries    int
-	atHeld       int
+	atEntries    int // under a prefix lock, it forgets keys at so many entries
+	atHeld       int // or at so many held bytes
 
 	loaded      []*entry // whose values may be forgotten, the newest last
 	loadedBytes int
 }
 
 // Trim frees memory. It may be called between two commands, or between the keys or parts of one.
-func (t *Tx) Trim() {
-	t.forgetValues()
-	pages := t.trimming.newPageBytes
-	if pages > keptRemotePageBytes || pages > keptPageBytes && len(t.source.missed) == 0 {
-		t.trimming.newPageBytes = 0
-		t.trimming.forgotPages = true
+func (t *Tx) Trim() { t.trimmer.trim() }
+
+func (m *trimmer) trim() {
+	t := m.tx
+	m.forgetValues()
+	if m.newPageBytes > keptRemotePageBytes || m.newPageBytes > keptPageBytes && len(t.source.missed) == 0 {
+		m.newPageBytes = 0
+		m.forgotPages = true
 		for _, e := range t.entries {
-			t.forgetPages(e)
+			e.forgetPages()
 		}
 	}
-	if t.source.lock != nil && (len(t.entries) >= t.trimming.atEntries || t.held >= t.trimming.atHeld) {
-		t.forgetKeys()
+	if t.source.lock != nil && (len(t.entries) >= m.atEntries || t.memory.heldBytes() >= m.atHeld) {
+		m.forgetKeys()
 	}
 }
 
+func (m *trimmer) notePage(page []byte)    { m.newPageBytes += len(page) }
+func (m *trimmer) hasForgottenPages() bool { return m.forgotPages }
+func (m *trimmer) forgetLoaded()           { m.loaded = nil }
+
+// isCrowded reports whether a value that is loaded now may be forgotten before its use.
+func (m *trimmer) isCrowded() bool { return m.loadedBytes > keptValueBytes/2 }
+
 // TrimPages frees the pages that were read of the collection at key, if they are many. It is for a command that passes over them once.
-func (t *Tx) TrimPages(key []byte) {
+func (c *Collections) TrimPages(key []byte) {
 	const keptPages = 64
-	if e := t.byKey[string(key)]; e != nil && len(e.storedPages) > keptPages {
-		t.forgetPages(e)
+	if e := c.tx.byKey[string(key)]; e != nil && len(e.storedPages) > keptPages {
+		e.forgetPages()
 	}
 }
 
 // forgetPages keeps the stored versions of changed pages, because the commit has only the differences.
-func (t *Tx) forgetPages(e *entry) {
+func (e *entry) forgetPages() {
 	if !e.stored.Tree {
 		return
 	}
 	for number, stored := range e.storedPages {
 		if e.pages[number].bytes == nil {
 			delete(e.storedPages, number)
-			t.held -= len(stored)
+			e.tx.memory.release(len(stored))
 		}
 	}
 }
 
 // forgetKeys keeps live keys as long as it can. Otherwise a second read could miss one that has expired.
-func (t *Tx) forgetKeys() {
-	t.forgetEntries(func(e *entry) bool { return !e.present })
-	if t.keys > op.MaxTxnKeys || t.held-t.allowance-t.unlimited > maxHeld/2 {
-		t.forgetEntries(func(e *entry) bool { return !e.Tree || !e.HasPages() })
+func (m *trimmer) forgetKeys() {
+	t := m.tx
+	m.forgetEntries(func(e *entry) bool { return !e.present })
+	if t.keys > op.MaxTxnKeys || t.memory.isHalfFull() {
+		m.forgetEntries(func(e *entry) bool { return !e.Tree || !e.HasPages() })
 	}
 	if t.keys > op.MaxTxnKeys {
 		t.fail(errTooManyKeys())
 	}
-	t.trimming.atEntries = len(t.entries) + max(trimKeys, len(t.entries)/8)
-	t.trimming.atHeld = t.held + trimBytes
+	m.atEntries = len(t.entries) + max(trimKeys, len(t.entries)/8)
+	m.atHeld = t.memory.heldBytes() + trimBytes
 }
 
-func (t *Tx) forgetEntries(unneeded func(*entry) bool) {
+func (m *trimmer) forgetEntries(unneeded func(*entry) bool) {
+	t := m.tx
 	t.entries = slices.DeleteFunc(t.entries, func(e *entry) bool {
 		if !e.isDisposable() || !unneeded(e) {
 			return false
 		}
-		t.forgetPages(e)
-		t.held -= entryCost + len(e.key) + int(e.copiedBytes)
+		e.forgetPages()
+		t.memory.release(entryCost + len(e.key) + int(e.copiedBytes))
 		t.keys--
 		t.recycle(e)
 		return true

@@ -24,20 +24,21 @@ func (b *batch) validateLocally(t *Tx, jobs []*Job) bool {
 	if !t.onlyRead() || t.source.lock != nil {
 		return false
 	}
-	switch reads := t.numRead(); {
-	case reads == 0:
+	reads := t.readSet()
+	switch size := reads.size(); {
+	case size == 0:
 		return true
 	case t.source.due != 0: // it has read a state that is yet to come
 		return false
-	case reads == 1 && t.source.fresh && !t.watchesAbsentKey():
+	case size == 1 && t.source.fresh && !reads.watchesAbsentKey():
 		return true
 	case t.source.stale: // reads at level Local promise no instant
 		return true
 	case slices.ContainsFunc(jobs, (*Job).avoidsLeases):
 		return false
 	}
-	unchanged := t.stampsHold() || t.readAgain(b.ctx)
-	return unchanged && t.firstDeadline() > t.source.latest
+	unchanged := reads.stampsHold() || reads.readAgain(b.ctx)
+	return unchanged && reads.firstDeadline() > t.source.latest
 }
 
 func (j *Job) avoidsLeases() bool { return j.Level == op.Linearizable }
@@ -45,17 +46,25 @@ func (j *Job) avoidsLeases() bool { return j.Level == op.Linearizable }
 // onlyRead reports whether the commit would have nothing but compares.
 func (t *Tx) onlyRead() bool {
 	changes := func(e *entry) bool { return e.written || e.events != nil || e.endsLease() }
-	return len(t.attached)+len(t.receipts) == 0 && !slices.ContainsFunc(t.entries, changes)
+	return len(t.writeSet.attachments())+len(t.forwarding.storedReceipts()) == 0 && !slices.ContainsFunc(t.entries, changes)
 }
+
+// readSet is the entries of a transaction, of which it looks at those that were read.
+type readSet struct {
+	entries []*entry
+	source  *source
+}
+
+func (t *Tx) readSet() readSet { return readSet{t.entries, t.source} }
 
 // watchesAbsentKey reports whether the run relies on [Tx.RequireUnwritten]. The replica here has vouched for that key, so it must be current.
-func (t *Tx) watchesAbsentKey() bool {
-	return slices.ContainsFunc(t.entries, func(e *entry) bool { return e.slotVersion != 0 })
+func (r readSet) watchesAbsentKey() bool {
+	return slices.ContainsFunc(r.entries, func(e *entry) bool { return e.slotVersion != 0 })
 }
 
-// numRead returns the size of the read set.
-func (t *Tx) numRead() (n int) {
-	for _, e := range t.entries {
+// size returns how many keys were read.
+func (r readSet) size() (n int) {
+	for _, e := range r.entries {
 		if e.read {
 			n++
 		}
@@ -64,9 +73,9 @@ func (t *Tx) numRead() (n int) {
 }
 
 // stampsHold reports whether the node has received no write of a key since the run has read it.
-func (t *Tx) stampsHold() bool {
-	for _, e := range t.entries {
-		if e.read && (e.stamp == 0 || e.stamp != t.source.stamp(e.key)) {
+func (r readSet) stampsHold() bool {
+	for _, e := range r.entries {
+		if e.read && (e.stamp == 0 || e.stamp != r.source.stamp(e.key)) {
 			return false
 		}
 	}
@@ -75,9 +84,9 @@ func (t *Tx) stampsHold() bool {
 
 // readAgain reports whether the records are current although their stamps do not show it. The lease may have begun during the run, and
 // keys share their stamps with others.
-func (t *Tx) readAgain(ctx context.Context) bool {
-	s := t.source
-	for _, e := range t.entries {
+func (r readSet) readAgain(ctx context.Context) bool {
+	s := r.source
+	for _, e := range r.entries {
 		if !e.read {
 			continue
 		}
@@ -98,13 +107,13 @@ func (t *Tx) readAgain(ctx context.Context) bool {
 		e.stamp = stamp
 		s.latest = max(s.latest, s.found.now)
 	}
-	return t.stampsHold()
+	return r.stampsHold()
 }
 
 // firstDeadline returns when the first of the records expires that the run has read, in group time.
-func (t *Tx) firstDeadline() int64 {
+func (r readSet) firstDeadline() int64 {
 	first := int64(math.MaxInt64)
-	for _, e := range t.entries {
+	for _, e := range r.entries {
 		if e.stored.Deadline != 0 {
 			first = min(first, e.stored.Deadline+e.shift)
 		}

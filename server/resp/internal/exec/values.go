@@ -64,7 +64,7 @@ func (e *entry) storedLength() int { return max(int(e.omitted), len(e.stored.Val
 
 // ExpectValue is Exists for a command that is going to read the value. That spares a short one its second read.
 func (t *Tx) ExpectValue(key []byte) (exists bool) {
-	if t.trimming.loadedBytes > keptValueBytes/2 { // it would be forgotten before its use
+	if t.trimmer.isCrowded() {
 		return t.Exists(key)
 	}
 	return t.loadWith(key, cheapValue).present
@@ -101,21 +101,21 @@ func (t *Tx) loadBase(e *entry) {
 
 func (t *Tx) fetchValue(e *entry) {
 	reserved := int(e.omitted)
-	if e.inPlace || t.isLong(reserved) { // longRecord reserves for itself
+	if e.inPlace || t.memory.isLong(reserved) { // longRecord reserves for itself
 		reserved = 0
 	}
-	if !t.Hold(reserved) {
+	if !t.memory.Hold(reserved) {
 		return
 	}
 	whole, err := t.readValue(e)
 	t.fail(err)
-	if !t.Hold(whole.copied - reserved - int(e.copiedBytes)) {
+	if !t.memory.Hold(whole.copied - reserved - int(e.copiedBytes)) {
 		return
 	}
 	e.stored.Value = whole.Value
 	e.copiedBytes = int32(whole.copied)
 	e.omitted = 0
-	t.noteValue(e)
+	t.trimmer.noteValue(e)
 }
 
 // readValue returns the record of an entry, if that still has the version of its head.
@@ -126,7 +126,7 @@ func (t *Tx) readValue(e *entry) (whole found, err *op.Error) {
 	switch {
 	case local && s.found.Version >= version:
 		whole = s.found
-	case t.isLong(int(e.omitted)):
+	case t.memory.isLong(int(e.omitted)):
 		whole, err = t.longRecord(e.key)
 	default: // also if the replica here is behind: the head may have come from the leader
 		res := s.ask(t.ctx, op.Get{Key: e.key, Inspect: true})
@@ -140,35 +140,35 @@ func (t *Tx) readValue(e *entry) (whole found, err *op.Error) {
 }
 
 // noteValue lets Trim forget a stored value that is more than a head.
-func (t *Tx) noteValue(e *entry) {
+func (m *trimmer) noteValue(e *entry) {
 	if len(e.stored.Value) > op.HeadBytes {
-		t.trimming.loaded = append(t.trimming.loaded, e)
-		t.trimming.loadedBytes += len(e.stored.Value)
+		m.loaded = append(m.loaded, e)
+		m.loadedBytes += len(e.stored.Value)
 	}
 }
 
 // forgetValues keeps the newest value, because a loop may be working on it.
-func (t *Tx) forgetValues() {
-	loaded := t.trimming.loaded
+func (m *trimmer) forgetValues() {
+	loaded := m.loaded
 	kept := keptValueBytes
-	if len(t.source.missed) > 0 {
+	if len(m.tx.source.missed) > 0 {
 		kept = keptRemoteValueBytes
 	}
-	if t.trimming.loadedBytes <= kept || len(loaded) < 2 {
+	if m.loadedBytes <= kept || len(loaded) < 2 {
 		return
 	}
 	newest := loaded[len(loaded)-1]
 	for _, e := range loaded {
 		if e != newest {
-			t.forgetValue(e)
+			m.forgetValue(e)
 		}
 	}
-	t.trimming.loaded = append(reuse.Empty(loaded), newest)
-	t.trimming.loadedBytes = 0
+	m.loaded = append(reuse.Empty(loaded), newest)
+	m.loadedBytes = 0
 }
 
 // forgetValue also takes an entry that has been recycled since its value was loaded.
-func (t *Tx) forgetValue(e *entry) {
+func (m *trimmer) forgetValue(e *entry) {
 	length := len(e.stored.Value)
 	if e.isBase || length <= op.HeadBytes {
 		return
@@ -180,6 +180,6 @@ func (t *Tx) forgetValue(e *entry) {
 	}
 	e.omitted = int32(length)
 	e.inPlace = e.copiedBytes == 0
-	t.held += len(e.stored.Value) - int(e.copiedBytes)
+	m.tx.memory.release(int(e.copiedBytes) - len(e.stored.Value))
 	e.copiedBytes = int32(len(e.stored.Value))
 }

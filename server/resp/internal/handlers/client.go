@@ -84,7 +84,7 @@ func (c *Client) limited() (context.Context, context.CancelFunc) { return c.limi
 
 // limitedAs is limited for a command that may be long. A run under a prefix lock has its own context.
 func (c *Client) limitedAs(long bool) (context.Context, context.CancelFunc) {
-	if tx := c.pipeline.Tx(); tx != nil && tx.Locks() {
+	if tx := c.pipeline.Tx(); tx != nil && tx.Locking().HasLock() {
 		return tx.Context(), func() {}
 	}
 	return c.session.Time.For(long)

@@ -50,15 +50,15 @@ func (f *flusher) removeAllIn(tx *exec.Tx) error {
 		}
 		return nil
 	}
-	if err := remove(f.scope.filter(tx.WrittenKeys())); err != nil {
+	if err := remove(f.scope.filter(tx.WriteSet().Keys())); err != nil {
 		return err
 	}
 	for range maxFlushPasses {
-		before := tx.Writes()
+		before := tx.WriteSet().Count()
 		scanner := f.scope.newScanner(f.client.session.Options) // an older one need not see later writes
 		scanner.Database0 = f.scanner.Database0
 		err := scanner.Each(tx.Context(), f.prefix(), remove)
-		if err != nil || tx.Writes() == before {
+		if err != nil || tx.WriteSet().Count() == before {
 			return err
 		}
 	}

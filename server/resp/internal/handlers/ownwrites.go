@@ -60,7 +60,7 @@ func (w ownWrites) growth() int64 {
 	}
 	created, removed := w.tx.KeyChanges()
 	growth := w.count(created...) - w.count(removed...)
-	for key := range w.tx.Listed {
+	for key := range w.tx.Locking().Listed {
 		growth -= w.count(key)
 	}
 	return int64(growth)

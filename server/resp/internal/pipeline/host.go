@@ -136,13 +136,13 @@ func (j *hostedJob) run(t *exec.Tx, i int) (more bool) {
 		j.receipt = j.Receipt.Header()
 		j.unserved = nil
 	}
-	t.Confine(j.Group)
-	writes := t.Writes()
+	t.Forwarding().Confine(j.Group)
+	writes := t.WriteSet().Count()
 	result := j.execute(t, j.units[i])
 	j.receipt = result.appendTo(j.receipt)
-	t.Hold(2 * len(result.Reply)) // the answer has a copy
-	if t.Writes() != writes {
-		t.PutReceipt(j.Receipt, j.receipt)
+	t.Memory().Hold(2 * len(result.Reply)) // the answer has a copy
+	if t.WriteSet().Count() != writes {
+		t.Forwarding().PutReceipt(j.Receipt, j.receipt)
 	}
 	if i+1 == len(j.units) || len(j.receipt) > exec.MaxReceipt*3/4 {
 		return false
@@ -159,20 +159,20 @@ func (j *hostedJob) execute(t *exec.Tx, u *unit) unitResult {
 	if err != nil {
 		r.Fail(err.Error())
 	}
-	result := unitResult{Reply: r.B, Hits: tx.Reads.Hits, Misses: tx.Reads.Misses, Channels: t.DelegateMessages(before)}
+	result := unitResult{Reply: r.B, Hits: tx.Reads.Hits, Misses: tx.Reads.Misses, Channels: t.Messages().Delegate(before)}
 
 	lacks := j.client.Lacks()
 	dropped := err != nil && wire.IsOutage(err) || tx.Unavailable() || t.Context().Err() != nil
 	overtakes := j.Backlogged && len(result.Channels) > 0
 	if lacks || dropped || overtakes || len(r.B) > maxForwardedBytes {
-		t.Decline()
+		t.Forwarding().Decline()
 		return unitResult{}
 	}
 	if u.transaction != nil {
 		result.setFailures(u.transaction.Failures)
 	}
 	if j.Tracked {
-		result.Written = t.WrittenKeys()
+		result.Written = t.WriteSet().Keys()
 	}
 	if err == nil && u.pushes() {
 		run := unitRun{unserved: slices.Clip(j.unserved)}

@@ -139,7 +139,7 @@ func (j *job) run(t *exec.Tx, i int) (more bool) {
 	}
 	j.out.Truncate(run.start)
 	j.out.Proto = j.proto
-	writes := t.Writes()
+	writes := t.WriteSet().Count()
 	p.running = u
 	tx := p.newTx(t)
 	err := runAtomically(tx, &j.out, func() error { return u.execute(tx, &j.out) })
@@ -149,7 +149,7 @@ func (j *job) run(t *exec.Tx, i int) (more bool) {
 		run.handOff(t, p.front.Queues)
 	}
 	run.end = len(j.out.B)
-	run.wrote = t.Writes() != writes
+	run.wrote = t.WriteSet().Count() != writes
 	run.wouldBlock = err == errWouldBlock
 	run.dropped = err != nil && wire.IsOutage(err) || tx.Unavailable()
 	run.delivery = tx.Delivery

@@ -82,7 +82,7 @@ func (a *Queues) HandOff(t *exec.Tx) (served int, unserved [][]byte) {
 	for {
 		before := served
 		unserved = nil
-		for _, key := range t.WrittenCollections() {
+		for _, key := range t.WriteSet().Collections() {
 			n, complete := a.handOffKey(t, key)
 			served += n
 			if !complete {
