@@ -150,7 +150,7 @@ func (c *conn) accept(cmd *command.Spec, args [][]byte, at *arrival) (q command.
 	}
 	m := s.cfg.Cluster.Map()
 	q = command.Request{
-		Spec: cmd, Args: args[1:], DB: c.session.DB(), MaxValue: int64(m.Settings.MaxValueBytes), Features: m.FeatureLevel, Begun: at.uptime,
+		Spec: cmd, Args: args[1:], DB: c.session.DB(), MaxValue: int64(m.Settings.MaxValueBytes), Begun: at.uptime,
 		Databases: m.Settings.NumDatabases(),
 	}
 	if c.session.ClusterPort && cmd.Has(command.Script) {

@@ -128,7 +128,7 @@ func runBitOp(t *Tx, q Request, r *wire.Reply) error {
 	if err != nil {
 		return err
 	}
-	return t.putLong(q.Args[1], op.Record{Value: result}, "set")
+	return t.put(q.Args[1], op.Record{Value: result}, "set")
 }
 
 // bitOpWindow is how many bytes of each source BITOP reads at a time. So it holds no copy of a source.

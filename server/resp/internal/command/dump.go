@@ -200,7 +200,7 @@ func (t *Tx) restorePart(p *rdb.Part, replace bool) error {
 		return t.restoreRest(p)
 	case p.Type == rdb.String:
 		t.Events().NotifyRecreation(p.Key)
-		err := t.putLong(p.Key, op.Record{Value: p.Value, Deadline: p.Deadline}, "")
+		err := t.put(p.Key, op.Record{Value: p.Value, Deadline: p.Deadline}, "")
 		t.Events().Notify(p.Key, genericEvents, "restore")
 		return err
 	case replace:

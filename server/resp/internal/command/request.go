@@ -55,9 +55,8 @@ type Request struct {
 	// WallOffset is the time of clients less Now.
 	WallOffset int64
 
-	MaxValue  int64  // the setting max-value-bytes
-	Features  uint64 // the feature level of the cluster
-	Databases int    // as in op.Limits
+	MaxValue  int64 // the setting max-value-bytes
+	Databases int   // as in op.Limits
 
 	Begun time.Duration // when it was read, as time since the server's start
 

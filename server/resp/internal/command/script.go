@@ -169,7 +169,7 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 	}
 	r.B, r.Proto, r.Over = reuse.Empty(r.B), proto, false
 	cmd := h.client.Find(args[0])
-	q := Request{Spec: cmd, Args: args[1:], DB: h.db, MaxValue: int64(h.Limits().MaxValue), Features: h.Limits().Features, Databases: h.Limits().Databases}
+	q := Request{Spec: cmd, Args: args[1:], DB: h.db, MaxValue: int64(h.Limits().MaxValue), Databases: h.Limits().Databases}
 	switch {
 	case cmd == nil:
 		r.Fail("ERR Unknown Redis command called from script")

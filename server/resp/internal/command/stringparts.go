@@ -12,7 +12,7 @@ import (
 
 // splice returns the operation that writes part at a position, or at the end.
 func (q Request) splice(at int64, part, mask []byte) (op.Op, error) {
-	limits := op.Limits{MaxValue: int(q.MaxValue), Features: q.Features}
+	limits := op.Limits{MaxValue: int(q.MaxValue)}
 	limit := int64(limits.MaxString())
 	switch end := at + int64(len(part)); {
 	case at > maxBits/8 || end > maxBits/8: // Redis refuses that too

@@ -181,20 +181,11 @@ func (t *Tx) text(key []byte) (rec op.Record, found bool, err error) {
 // put writes a string with its event, or "" for none. If its deadline has passed, it removes the key. To change only a part of a record, pass
 // the rest as Lookup has returned it.
 func (t *Tx) put(key []byte, rec op.Record, event string) error {
-	return t.putWith(t.Put, key, rec, event)
-}
-
-// putLong is put for a string that is made of others, or restored. It may be as long as a string that is written in parts.
-func (t *Tx) putLong(key []byte, rec op.Record, event string) error {
-	return t.putWith(t.PutLong, key, rec, event)
-}
-
-func (t *Tx) putWith(store func([]byte, op.Record) *op.Error, key []byte, rec op.Record, event string) error {
 	if rec.Deadline != 0 && rec.Deadline <= t.Now() {
 		t.delete(key)
 		return nil
 	}
-	if err := store(key, rec); err != nil {
+	if err := t.Put(key, rec); err != nil {
 		return wire.LimitError(wire.ErrorOf(err))
 	}
 	if event != "" {

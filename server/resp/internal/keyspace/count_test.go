@@ -33,7 +33,7 @@ func (n *countedNode) status(_ context.Context, node string) op.NodeStatus {
 		return op.NodeStatus{}
 	}
 	entries := n.entries.Load()
-	return op.NodeStatus{CountsDatabases: true, Replicas: []op.ReplicaStatus{
+	return op.NodeStatus{Replicas: []op.ReplicaStatus{
 		{Group: 1, Role: "leader", Keys: 200},
 		{Group: 2, Role: "leader", Keys: entries, Applied: uint64(entries)},
 	}}

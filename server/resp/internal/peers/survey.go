@@ -171,8 +171,7 @@ func (s *Survey) recentStatus(node string) op.NodeStatus {
 // Replica is the status of a replica, with that of its node.
 type Replica struct {
 	op.ReplicaStatus
-	Node            string
-	CountsDatabases bool
+	Node string
 }
 
 // Leads reports whether the replica is its group's leader.
@@ -193,7 +192,7 @@ func FirstReplicas(nodes []op.NodeStatus) map[uint64]Replica {
 			if status.Cold || status.Waking {
 				continue
 			}
-			replica := Replica{status, node.Node, node.CountsDatabases}
+			replica := Replica{status, node.Node}
 			if best, known := first[status.Group]; !known || replica.aheadOf(best) {
 				first[status.Group] = replica
 			}

@@ -174,7 +174,7 @@ func (b *burst) describe(r *BurstRead, lookup *op.Lookup) (valid bool) {
 		return r.FillElements(lookup.Elements, r.Args, b.seeds.Uint64())
 	case command.LookUpOperation:
 		m := b.front.Cluster.Map()
-		o, render, err := r.Op(command.Request{Spec: r.Spec, Args: r.Args, MaxValue: int64(m.Settings.MaxValueBytes), Features: m.FeatureLevel})
+		o, render, err := r.Op(command.Request{Spec: r.Spec, Args: r.Args, MaxValue: int64(m.Settings.MaxValueBytes)})
 		r.render = render
 		lookup.Read, valid = o.(op.Read)
 		return valid && err == nil && op.Check(o, m.Limits()) == nil

@@ -95,7 +95,7 @@ func (f *Front) unitOf(forwarded forwardedUnit) (u *unit, ok bool) {
 		if spec == nil || !command.Fits(spec.Arity, len(c.Args)+1) {
 			return nil, false
 		}
-		requests[i] = command.Request{Spec: spec, Args: c.Args, DB: c.DB, MaxValue: m.Settings.MaxValueBytes, Features: m.FeatureLevel, Databases: m.Settings.NumDatabases()}
+		requests[i] = command.Request{Spec: spec, Args: c.Args, DB: c.DB, MaxValue: m.Settings.MaxValueBytes, Databases: m.Settings.NumDatabases()}
 		requests[i].Cluster = c.Cluster
 		u.flags |= spec.Flags
 	}
