@@ -13,4 +13,9 @@
 //	keyevents  keyspace events
 //	failover   sends clients away when the role of the node changes
 //	wire       the protocol
+//
+// Invariants:
+//
+//   - Each command has one row, in package command or here. table.go joins them.
+//   - Only one goroutine at a time reads the commands of a connection, and their replies leave in that order.
 package resp

@@ -1,5 +1,9 @@
 // Package startup describes work that a node does before it serves clients. Package server runs it.
 // See docs/decisions/0105-redis-server.md.
+//
+// Invariants:
+//
+//   - No client is served before the steps of a [Plan] are done. Redis clients get LOADING, and others wait.
 package startup
 
 import (

@@ -1,5 +1,9 @@
 // Package loadhistory keeps the last hour of a cluster's load, for the charts of the dashboard. It derives rates from the counters
 // that nodes report in their status. See docs/decisions/0026-one-diagnosis.md.
+//
+// Invariants:
+//
+//   - Samples stay in order when the clock is set back, and a node that restarts causes no spike.
 package loadhistory
 
 import (

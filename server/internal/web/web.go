@@ -1,5 +1,10 @@
 // Package web is the dashboard of a cluster: a page in the browser that shows how the cluster is, and lets people look at keys and work. The
 // page is in static, without a build step. It loads nothing from elsewhere.
+//
+// Invariants:
+//
+//   - Keys and work are read and changed with the rights of the request's user.
+//   - A write needs a header that only the page itself can set.
 package web
 
 import (

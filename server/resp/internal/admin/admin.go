@@ -1,5 +1,9 @@
 // Package admin has the commands that inspect and configure a server: INFO, CONFIG, ACL, CLIENT, COMMAND, SLOWLOG, LATENCY and HOTKEYS. It
 // also records the commands of all connections for them.
+//
+// Invariants:
+//
+//   - The slow log never shows a password.
 package admin
 
 import (
@@ -31,7 +35,7 @@ import (
 // KeepAliveIdle is how long a client may be silent before the system checks the connection, like Redis's tcp-keepalive.
 const KeepAliveIdle = 300 * time.Second
 
-// Node is what these commands need from their node. resp.Node documents the methods.
+// Node is what these commands need from their node. shard.Node documents the methods.
 type Node interface {
 	// ID is the node's name.
 	ID() string

@@ -1,9 +1,12 @@
 // Package command has the Redis commands on data. Each type has a file with its rows at the top. Strings have further files, by subject.
 //
-// A row ([Spec]) says all about its command, and no other file lists commands by name. Only a function that serves several commands may
-// look at the name. [Tx.Execute] runs it, whether it comes alone, in MULTI or from a script. A command sees a [Client],
-// never a connection. Commands that need one, such as SUBSCRIBE or a BLPOP that waits, have a handler in package resp or handlers.
+// [Tx.Execute] runs a command, whether it comes alone, in MULTI or from a script. A command sees a [Client], never a connection. Commands
+// that need one, such as SUBSCRIBE or a BLPOP that waits, have a handler in package resp or handlers.
 //
-// A command may run several times before its transaction commits. So it must have no effect but on the transaction and its reply.
+// Invariants:
+//
+//   - A row ([Spec]) says all about its command. Only a function that serves several commands may look at the name.
+//   - A command may run several times before its transaction commits. So it has no effect but on the transaction and its reply.
+//
 // See docs/decisions/0089-executor.md.
 package command

@@ -1,4 +1,9 @@
 // Package scripts keeps the compiled Lua scripts of a node, and shares them with the other nodes.
+//
+// Invariants:
+//
+//   - EVAL never evicts a script of SCRIPT LOAD.
+//   - A node that lacks the script of an EVALSHA asks the others before it fails.
 package scripts
 
 import (

@@ -1,4 +1,4 @@
-// Package stats has the counters, rates and peaks in INFO that belong to no command.
+// Package stats has the counters, rates and peaks in INFO that belong to no command. Any goroutine may use them.
 package stats
 
 import (

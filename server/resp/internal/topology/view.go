@@ -4,6 +4,10 @@
 //
 // The master of a group is its leader. With Redis's slots, a group has the slots of its keys. With xxhash, each slot has keys of all
 // groups, so each group gets an equal range, which only spreads the clients. See docs/decisions/0107-cluster-port.md.
+//
+// Invariants:
+//
+//   - A [View] never changes.
 package topology
 
 import (
