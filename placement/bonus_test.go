@@ -115,14 +115,10 @@ func TestTheBonusLeavesChosenLimitsAlone(t *testing.T) {
 	}
 }
 
-func TestTheBonusWaitsForItsLevelAndForAllGroups(t *testing.T) {
+func TestTheBonusWaitsForAllGroups(t *testing.T) {
 	t.Parallel()
 	m := bonusCluster(t, Settings{Automatic: true})
 	if bonus := afterSurvey(t, m, Report{}).Bonus; bonus != 0 {
 		t.Errorf("a bonus of %d without a report", bonus)
-	}
-	m.FeatureLevel = op.Tenants
-	if bonus := afterSurvey(t, m, holding(ninth, 0)).Bonus; bonus != 0 {
-		t.Errorf("a bonus of %d at level %d", bonus, m.FeatureLevel)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -143,14 +144,14 @@ func TestWithSetting(t *testing.T) {
 func TestWithFeatures(t *testing.T) {
 	t.Parallel()
 	before := newMap(t, 3, 4, 3)
-	for level, changed := range map[uint64]bool{1: false, 2: true, 7: true} {
+	for level, changed := range map[uint64]bool{compat.Oldest: false, compat.Newest: true, compat.Newest + 5: true} {
 		after, err := before.WithFeatures(level)
 		if err != nil || after.FeatureLevel != level {
 			t.Errorf("level %d: %d, %v", level, after.FeatureLevel, err)
 		}
 		checkChange(t, before, after, changed)
 	}
-	if after, err := before.WithFeatures(0); err == nil || after.FeatureLevel != 1 {
-		t.Errorf("from level 1 to 0: %d, %v; want a refusal", after.FeatureLevel, err)
+	if after, err := before.WithFeatures(compat.Oldest - 1); err == nil || after.FeatureLevel != compat.Oldest {
+		t.Errorf("to a lower level: %d, %v; want a refusal", after.FeatureLevel, err)
 	}
 }

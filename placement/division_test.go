@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -184,10 +183,6 @@ func TestWaitingSplitsSayWhy(t *testing.T) {
 	t.Parallel()
 	for want, prepare := range map[string]func(*skewedCluster){
 		"one key or hash tag has 800.0 MiB": func(c *skewedCluster) { c.slots[7] = 800 << 20 },
-		"run ringraft cluster upgrade": func(c *skewedCluster) {
-			c.FeatureLevel = op.Routine - 1
-			c.spread(800 << 20)
-		},
 	} {
 		c := newSkewedCluster(t)
 		prepare(c)

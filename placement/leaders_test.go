@@ -39,7 +39,7 @@ func TestFirstMapRespectsZones(t *testing.T) {
 				}
 			}
 			fewest, most := groupsLed(m)
-			if moves := m.Next(Report{}); most > fewest+1 || len(moves) > 0 {
+			if moves := withoutSplits(m.Next(Report{})); most > fewest+1 || len(moves) > 0 {
 				t.Errorf("zones of %v, %d groups: nodes lead %d to %d, and %d replicas must move", sizes, groups, fewest, most, len(moves))
 			}
 		}
@@ -96,4 +96,9 @@ func TestNodeHoldsOneUnsettledSplit(t *testing.T) {
 	if next := m.Next(Report{}); len(next) > 0 {
 		t.Errorf("before the halves have divided their limits: %+v", next)
 	}
+}
+
+// withoutSplits drops the splits for nodes that have no replica.
+func withoutSplits(moves []Proposal) []Proposal {
+	return slices.DeleteFunc(moves, func(m Proposal) bool { return m.Change.Child != nil })
 }

@@ -175,16 +175,6 @@ func TestBorrowerWithAnOutdatedSnapshotReturnsItsLoan(t *testing.T) {
 	}
 }
 
-func TestOlderLevelsGetNoLoans(t *testing.T) {
-	t.Parallel()
-	c := newLendingCache(t, 4, 3)
-	c.FeatureLevel = op.Tenants
-	c.write(1, 250)
-	if c.HasLoans() {
-		t.Error("a group has a loan that release 1.4.0 cannot read")
-	}
-}
-
 func TestBorrowerLosesNothingToMovesAndSplits(t *testing.T) {
 	t.Parallel()
 	for _, tags := range []int{1, 20} {

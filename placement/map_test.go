@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -83,8 +84,8 @@ func TestNewRefuses(t *testing.T) {
 func TestNewFillsTheMap(t *testing.T) {
 	t.Parallel()
 	m := newMap(t, 3, 4, 3)
-	if m.Cluster != "c1" || m.Epoch != 1 || m.FeatureLevel != 1 {
-		t.Errorf("cluster %q, epoch %d, feature level %d; want c1, 1, 1", m.Cluster, m.Epoch, m.FeatureLevel)
+	if m.Cluster != "c1" || m.Epoch != 1 || m.FeatureLevel != compat.Oldest {
+		t.Errorf("cluster %q, epoch %d, feature level %d; want c1, 1, and the oldest", m.Cluster, m.Epoch, m.FeatureLevel)
 	}
 	if want := (placement.Settings{MaxBytes: 256 << 20, MaxValueBytes: 16 << 20}); m.Settings != want {
 		t.Errorf("settings %+v, want the defaults %+v", m.Settings, want)

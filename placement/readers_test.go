@@ -126,7 +126,7 @@ func TestEventsOfReaders(t *testing.T) {
 
 func TestReadersStayIfBalanceIsOff(t *testing.T) {
 	t.Parallel()
-	m, err := New("c", []Node{{ID: "a"}}, 2, 1, Settings{})
+	m, err := New("c", []Node{{ID: "a"}}, 3, 1, Settings{}) // enough for all nodes, so none is split
 	if err != nil {
 		t.Fatal(err)
 	}

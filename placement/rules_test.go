@@ -14,6 +14,7 @@ func TestBadRulesChangeNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	old.FeatureLevel = 41
 	m, _ := old.WithFeatures(42)
 	full := m
 	for i := range rule.MaxRules + 1 { // the last one replaces the first

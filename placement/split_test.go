@@ -43,9 +43,6 @@ func TestDividedGroupsKeepTheirSlots(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes, groups := rapid.IntRange(1, 9).Draw(t, "nodes"), rapid.IntRange(1, 12).Draw(t, "groups")
 		m, err := placement.New("c1", testNodes(nodes), groups, 3, placement.Settings{})
-		if err == nil {
-			m, err = m.WithFeatures(9)
-		}
 		for range 2 {
 			if err != nil {
 				t.Fatal(err)

@@ -42,13 +42,13 @@ const (
 	beforeLevels = "15f3881a"
 )
 
-// TestRollingUpgradeAndBack brings a cluster from the program of the commit before, and from that of each release, to this one, node
-// by node, and back, while all workloads run on a full cache. Each program starts from what the other one has
+// TestRollingUpgradeAndBack brings a cluster from the program of the commit before, and from that of the last release, to this one,
+// node by node, and back, while all workloads run on a full cache. Each program starts from what the other one has
 // written: log, snapshot and cluster map.
 func TestRollingUpgradeAndBack(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	for _, commit := range []string{*beforeFlag, release100, release110, release120, release121, release130, release131, release140, release150} {
+	for _, commit := range []string{*beforeFlag, release150} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			rollAndBack(t, cluster.ProgramAt(t, commit))
@@ -178,22 +178,19 @@ func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 	t.Parallel()
 	suite.OnlyLong(t, "TestClustersOfEarlierReleasesServe in server starts on its data")
 	old := cluster.ProgramAt(t, beforeLevels)
-	c := livecluster.New(t, 3, "--groups", "3", "--log", "wal")
-	for _, node := range c.Nodes {
-		node.Program = old
-		node.Start()
-	}
-	c.Connect()
-	for i := range 20 {
-		c.Set(fmt.Sprint("key", i), "old")
-	}
-	first := c.Nodes[0]
-	first.Stop()
-	first.Program = ""
-	first.Start()
-	suite.Eventually(t, "the new node says that the versions do not fit", func() error {
-		return errors.Join(first.LogHas("the versions do not fit"), first.LogHas("stop all nodes"))
+	c := startOldCluster(t, old, func(c *livecluster.Cluster) {
+		for _, node := range c.Nodes {
+			node.Args = append(node.Args, "--log", "wal")
+		}
 	})
+	for i := range 20 {
+		if err := runOld(c, old, "set", fmt.Sprint("key", i), "old"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Nodes[0].Stop()
+	wantRefusal(t, c.Nodes[0], "stop all nodes")
+	c.WaitReady()
 	for _, node := range c.Nodes {
 		node.Stop()
 	}

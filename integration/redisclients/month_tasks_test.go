@@ -15,7 +15,7 @@ import (
 type monthTask struct {
 	name string
 	do   func(*month)
-	// needsUpgrade marks the tasks during which 1.1.0 loses keys, settings or workers.
+	// needsUpgrade marks the tasks that run only with the current program.
 	needsUpgrade bool
 }
 
@@ -56,7 +56,7 @@ func insertAnywhere(random *rand.Rand, plan []monthTask, task monthTask) []month
 	return slices.Insert(plan, 1+random.IntN(len(plan)), task)
 }
 
-// upgrade follows docs/operations.md. It kills the old nodes, because 1.1.0 ends Celery's workers when it stops in good order.
+// upgrade follows docs/operations.md. It kills the old nodes, which is the harder case.
 func (m *month) upgrade() {
 	m.program = m.current
 	for _, i := range m.random.Perm(len(m.nodes)) {

@@ -26,7 +26,7 @@ var (
 )
 
 const (
-	previousRelease = "23447685" // 1.1.0
+	previousRelease = "8ddec087" // 1.5.0
 	roomPerWeek     = 12 << 20   // bytes; the writers' sets grow with time
 )
 

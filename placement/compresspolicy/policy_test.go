@@ -27,7 +27,4 @@ func TestEachRuleAndDatabaseIsAScope(t *testing.T) {
 			}
 		}
 	}
-	if New(&placement.Map{FeatureLevel: 59, Rules: rules}).IsOn() {
-		t.Error("values are compressed that a node may not understand")
-	}
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
 )
 
@@ -401,5 +403,22 @@ func TestAnUnknownOutcomeIsNotUnavailable(t *testing.T) {
 			}
 			return op.Result{Number: 1} // a session
 		}), time.Second), addTo("k"))
+	})
+}
+
+func TestAClusterThatIsTooOldIsNamed(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newStage(t)
+		s.cluster.FeatureLevel = compat.Oldest - 1
+		c := s.caller(t, Config{})
+		for _, err := range []error{set(t.Context(), c), read(t.Context(), c, op.Local)} {
+			if !errors.Is(err, op.ErrRefused) || !strings.Contains(err.Error(), "ringraft cluster upgrade") {
+				t.Errorf("got %v, want a refusal that names the upgrade", err)
+			}
+		}
+		s.cluster, _ = s.cluster.WithFeatures(compat.Oldest)
+		if err := set(t.Context(), c); err != nil {
+			t.Errorf("after the upgrade: %v", err)
+		}
 	})
 }

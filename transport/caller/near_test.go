@@ -14,7 +14,7 @@ import (
 
 // inZones returns the map with n1 in zone a, n2 in b and n3 in c. n1 and n2 have the voters of the group, and n3 has a reader.
 func inZones(m placement.Map) placement.Map {
-	m.FeatureLevel, m.Nodes, m.Groups = op.Readers, slices.Clone(m.Nodes), slices.Clone(m.Groups)
+	m.Nodes, m.Groups = slices.Clone(m.Nodes), slices.Clone(m.Groups)
 	for i := range 3 {
 		m.Nodes[i].Zone = string(rune('a' + i))
 	}
@@ -103,7 +103,6 @@ func TestNoCallGoesToAColdReplica(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newStage(t)
 		s.cluster = inZones(s.cluster)
-		s.cluster.FeatureLevel = op.ColdReplicas
 		s.cluster.Nodes[2].Witness = true
 		g := &s.cluster.Groups[0]
 		g.Replicas = g.Members()

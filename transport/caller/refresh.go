@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -125,4 +126,17 @@ func (c *Caller) FetchMap(ctx context.Context) (placement.Map, error) {
 		c.install(m)
 	}
 	return m, err
+}
+
+// checkLevel fetches the map again, and returns an error if the cluster is still too old for this version's operations on keys.
+// Operations on the cluster are allowed, so that an operator can inspect and upgrade it.
+func (c *Caller) checkLevel(ctx context.Context) *op.Error {
+	if _, err := c.FetchMap(ctx); err != nil {
+		return failure(err)
+	}
+	if m := c.Map(); m.IsTooOld() {
+		return op.Invalid("feature level", "is %d, and this client needs %d: run ringraft cluster upgrade with release 1.5 or a later one on all nodes",
+			m.FeatureLevel, compat.Oldest)
+	}
+	return nil
 }

@@ -12,10 +12,12 @@ import (
 // of its leader changes in place.
 type table struct {
 	cluster placement.Map
-	slots   [op.Slots]*group
-	groups  []*group
-	nodes   map[string]node // by id
-	open    []node          // for reads that any node may answer
+	// isTooOld is that of cluster. Each request asks for it.
+	isTooOld bool
+	slots    [op.Slots]*group
+	groups   []*group
+	nodes    map[string]node // by id
+	open     []node          // for reads that any node may answer
 	// groupSlots has one slot of each group that has any.
 	groupSlots map[uint64]uint16
 	// meta is the target of cluster operations. Any node answers them, or names the node that does.
@@ -75,6 +77,7 @@ func (c *Caller) zone(m *placement.Map) string {
 func (c *Caller) newTableLocked(m placement.Map, old *table) *table {
 	t := &table{
 		cluster: m, nodes: make(map[string]node, len(m.Nodes)), groupSlots: make(map[uint64]uint16, len(m.Groups)), replaced: make(chan struct{}),
+		isTooOld: m.IsTooOld(),
 	}
 	var all, first []node
 	for _, n := range m.Nodes {

@@ -298,9 +298,7 @@ func TestSkippedLogLinesAreCounted(t *testing.T) {
 // TestDialerSaysThatVersionsDoNotFit: it logs an error, and the caller learns the reason.
 func TestDialerSaysThatVersionsDoNotFit(t *testing.T) {
 	t.Parallel()
-	refusal := introduction{identity: in("b"), refusal: "protocol versions differ: 260 there, 3 here"}
 	for name, answer := range map[string][]byte{
-		"15f3881a":        appendFrame([]byte(magic+"\x03\x00"), kindWelcome, 0, "", func(b []byte) []byte { return appendIntroduction(b, refusal) }),
 		"an older one":    []byte(magic + "\x02\x00"),
 		"a far newer one": []byte(magic + "\x63\x01"),
 	} {

@@ -240,7 +240,7 @@ func ofANewerProgram(data []byte) []byte {
 func TestSimReplicaThatCannotApplyLeavesService(t *testing.T) {
 	for name, marks := range map[string]bool{"for good": true, "though its directory takes no mark": false} {
 		t.Run(name, func(t *testing.T) {
-			simcluster.RunFixed(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+			simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 				key := []byte("k")
 				c.Do(op.Transfer{Group: 1, To: "n1"}, op.Local) // a leader applies what it proposed, not what its log holds
 				c.Halt("n3")

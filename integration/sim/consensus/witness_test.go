@@ -382,34 +382,6 @@ func newestGeneration(m placement.Map) (generation uint64) {
 	return generation
 }
 
-func TestSimAWitnessWaitsForTheUpgrade(t *testing.T) {
-	simcluster.RunUnformed(t, func(t *testing.T, c *simcluster.Cluster) {
-		c.Tune = func(cfg *shard.Config) { cfg.Features.Newest = op.Archives }
-		c.Form()
-		c.WriteKeys(10)
-		c.Tune = nil
-		for _, id := range []string{"n2", "n3"} {
-			restartAs(c, id, false)
-			c.WaitReady()
-		}
-		c.Halt("n3")
-		c.Nodes["n3"].Witness = true
-		if err := failureOfStart(c, "n3"); !strings.Contains(fmt.Sprint(err), "run ringraft cluster upgrade") {
-			t.Errorf("a witness starts beside an old node with %v", err)
-		}
-		c.Nodes["n3"].Witness = false
-		c.Restart("n3")
-		restartAs(c, "n1", false)
-		c.AwaitWhole()
-		c.Do(op.Upgrade{}, op.Local)
-		c.AwaitWhole()
-		restartAs(c, "n3", true)
-		c.AwaitRoles()
-		c.CheckKeys(10)
-		checkColdFiles(c)
-	})
-}
-
 // TestSimAWitnessClosesAGapOfTheArchive: only it has entries that the dead leader has not uploaded, and the new leader gets a snapshot.
 func TestSimAWitnessClosesAGapOfTheArchive(t *testing.T) {
 	simcluster.RunWithArchive(t, 1, func(t *testing.T, c *simcluster.ArchivedCluster) {

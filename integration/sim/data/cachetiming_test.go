@@ -200,38 +200,6 @@ func TestSimOthersLoadWhenTheHolderIsGone(t *testing.T) {
 	})
 }
 
-// TestSimGetOrLoadWorksBeforeAnUpgrade, where there are no load leases.
-func TestSimGetOrLoadWorksBeforeAnUpgrade(t *testing.T) {
-	simcluster.RunFixed(t, 1, func(t *testing.T, c *simcluster.Cluster) {
-		var all sync.WaitGroup
-		var loads atomic.Int64
-		loader := client.Loader{TTL: time.Minute, Stale: time.Hour, Load: func(context.Context) ([]byte, error) {
-			time.Sleep(time.Second)
-			return fmt.Append(nil, loads.Add(1)), nil
-		}}
-		for _, node := range c.Init {
-			cl := c.From(node.ID)
-			for i := range 5 {
-				all.Go(func() {
-					time.Sleep(time.Duration(i) * 100 * time.Millisecond)
-					if v, err := cl.GetOrLoad(t.Context(), "k", loader); string(v.Bytes) != "1" || v.Version == 0 {
-						t.Errorf("got %+v, %v; want the first load", v, err)
-					}
-				})
-			}
-		}
-		all.Wait()
-		time.Sleep(time.Minute)
-		cl := c.From(c.Init[0].ID)
-		if v, err := cl.GetOrLoad(t.Context(), "k", loader); string(v.Bytes) != "2" {
-			t.Errorf("got %+v, %v; want the refresh", v, err)
-		}
-		if _, err := cache.New[string](t.Context(), cl, cache.Config{}); !errors.Is(err, client.ErrRefused) {
-			t.Errorf("a typed cache that cannot keep its guarantees: %v", err)
-		}
-	})
-}
-
 func TestSimALoadOutlivesItsFirstCaller(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		rows := newRows(c, 0, cache.Config{})

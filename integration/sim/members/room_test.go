@@ -75,7 +75,6 @@ func TestSimExistingClustersKeepTheirLimits(t *testing.T) {
 	t.Parallel()
 	simcluster.InFakeTime(t, func(t *testing.T) {
 		c := simcluster.NewUnformed(t, 3, 1)
-		c.Tune = func(cfg *shard.Config) { cfg.Features.Newest = op.MemoryRules - 1 }
 		c.Form()
 		c.Tune = func(cfg *shard.Config) { cfg.Room = 10 * mib }
 		for _, id := range []string{"n1", "n2", "n3"} {
@@ -90,8 +89,6 @@ func TestSimExistingClustersKeepTheirLimits(t *testing.T) {
 				t.Fatalf("room %d and limit %d, want %d and %d", told, got, room, limit)
 			}
 		}
-		check(0, op.DefaultMaxBytes)
-		c.Do(op.Upgrade{}, op.Local)
 		check(10*mib, op.DefaultMaxBytes)
 		c.Do(op.SetConfig{Name: "max-bytes", Value: "auto"}, op.Local)
 		check(10*mib, 10*mib)

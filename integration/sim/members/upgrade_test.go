@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -16,9 +17,9 @@ func TestSimUpgradeNeedsEveryNode(t *testing.T) {
 	t.Parallel()
 	simcluster.InFakeTime(t, func(t *testing.T) {
 		c := simcluster.NewUnformed(t, 3, 1)
-		newest := map[string]uint64{"n1": 1, "n2": 1, "n3": 1}
+		newest := map[string]uint64{"n1": compat.Oldest, "n2": compat.Oldest, "n3": compat.Oldest}
 		c.Tune = func(cfg *shard.Config) {
-			cfg.Features = shard.Features{Oldest: max(newest[cfg.ID], 2) - 1, Newest: newest[cfg.ID]}
+			cfg.Features = shard.Features{Newest: newest[cfg.ID]}
 		}
 		c.Form()
 		update := func(id string, features uint64) {
@@ -31,57 +32,30 @@ func TestSimUpgradeNeedsEveryNode(t *testing.T) {
 		refused := func(node, want string) {
 			t.Helper()
 			res := c.At(node, op.Upgrade{}, op.Local)
-			if res.Err == nil || !strings.Contains(res.Err.Error(), want) || c.ClusterMap().FeatureLevel != 1 {
+			if res.Err == nil || !strings.Contains(res.Err.Error(), want) || c.ClusterMap().FeatureLevel != compat.Oldest {
 				t.Errorf("upgrade: %+v, level %d; want a refusal that says %q", res.Err, c.ClusterMap().FeatureLevel, want)
 			}
 		}
 		refused("n1", "nothing to upgrade")
-		update("n1", 2)
-		update("n2", 2)
+		update("n1", compat.Newest)
+		update("n2", compat.Newest)
 		refused("n1", "unknown to n3")
-		newest["n3"] = 2
+		newest["n3"] = compat.Newest
 		c.Halt("n3")
 		refused("n1", "n3 does not answer")
 		c.Restart("n3")
 		c.WaitReady()
-		if res := c.Do(op.Upgrade{}, op.Local); res.Number != 2 {
-			t.Errorf("upgrade: %+v, want level 2", res)
+		if res := c.Do(op.Upgrade{}, op.Local); res.Number != compat.Newest {
+			t.Errorf("upgrade: %+v, want level %d", res, compat.Newest)
 		}
 		time.Sleep(time.Second) // all nodes have the new map
-		newest["n2"] = 1
+		newest["n2"] = compat.Oldest
 		c.Halt("n2")
 		if err := c.Start("n2"); err == nil || !strings.Contains(err.Error(), "run a newer version") {
-			t.Errorf("a node that knows only level 1 starts with %v", err)
+			t.Errorf("a node that knows only the level before starts with %v", err)
 		}
-		newest["n2"] = op.NewestFeatures
+		newest["n2"] = compat.Newest + 2
 		c.Restart("n2")
 		c.WaitReady()
-	})
-}
-
-func TestSimCorrectionsBeginWithTheirLevel(t *testing.T) {
-	t.Parallel()
-	simcluster.InFakeTime(t, func(t *testing.T) {
-		c, newest := simcluster.NewUnformed(t, 3, 1), uint64(op.Corrections-1)
-		c.Tune = func(cfg *shard.Config) { cfg.Features = shard.Features{Oldest: op.OldestFeatures, Newest: newest} }
-		c.Form()
-		newest++
-		for _, id := range []string{"n1", "n2", "n3"} {
-			c.Halt(id)
-			c.Restart(id)
-			c.WaitReady()
-		}
-		add := op.Element{Key: []byte("h"), Name: []byte("hincrbyfloat"), Args: [][]byte{[]byte("f"), []byte("1e300")}}
-		corrected := func() bool {
-			time.Sleep(5 * time.Second)
-			return c.Do(op.Series{Ops: []op.Op{add, add}}, op.Local).Results[1].Err == nil
-		}
-		if corrected() {
-			t.Error("the group is corrected before the upgrade")
-		}
-		c.Do(op.Upgrade{}, op.Local)
-		if !corrected() {
-			t.Error("the group is not corrected after the upgrade")
-		}
 	})
 }

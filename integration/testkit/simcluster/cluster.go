@@ -198,9 +198,6 @@ func (c *Cluster) Start(id string) error {
 	if cfg.MaxMemoryPolicy == "" && !cfg.Cache {
 		cfg.MaxMemoryPolicy = "volatile-allstrings-lru" // a full group then both evicts and refuses
 	}
-	if level := cfg.Features.Newest; level != 0 && level < op.RedisSlots {
-		cfg.Hash = op.XXHash
-	}
 	node, err := shard.New(cfg)
 	if err != nil {
 		return err

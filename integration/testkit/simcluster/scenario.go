@@ -13,7 +13,6 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
-	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -40,19 +39,6 @@ func InFakeTime(t *testing.T, run func(t *testing.T)) {
 func Run(t *testing.T, groups int, scenario func(*testing.T, *Cluster)) {
 	t.Parallel()
 	InFakeTime(t, func(t *testing.T) { scenario(t, New(t, 3, groups)) })
-}
-
-// RunFixed is [Run] for a cluster that does not repair itself: it is at the feature level before.
-func RunFixed(t *testing.T, groups int, scenario func(*testing.T, *Cluster)) {
-	t.Parallel()
-	InFakeTime(t, func(t *testing.T) {
-		c := NewUnformed(t, 3, groups)
-		c.Tune = func(cfg *shard.Config) {
-			cfg.Features = shard.Features{Oldest: op.OldestFeatures, Newest: op.Elastic - 1}
-		}
-		c.Form()
-		scenario(t, c)
-	})
 }
 
 // FewEntries is how far a short log grows before a snapshot takes the place of all but

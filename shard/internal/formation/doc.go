@@ -20,6 +20,7 @@
 //   - A node that has lost a part of its directory never acts under its old incarnation.
 //   - The folder of the meta replica exists before the identity names a cluster. So a missing folder is a loss, never a first start.
 //   - A founder tells the cluster its client address only after it has saved a map. So the map shows which founders have run.
+//   - A node changes no file, and joins no cluster, while an earlier release serves it below compat.Oldest (oldcluster.go).
 //   - An address counts only after the member has proved its incarnation. Hearsay is just a further contact.
 //
 // See docs/decisions/0046-members.md and 0109-rejoin.md.

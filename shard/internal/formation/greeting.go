@@ -28,6 +28,8 @@ type Greeting struct {
 	Fingerprint string `codec:"fingerprint,omitempty"` // tells clusters apart without revealing their ids
 	SameAddress bool   `codec:"sameAddress,omitempty"` // the cluster lists the asker's id at the asker's address
 	AskerRan    bool   `codec:"askerRan,omitempty"`    // the asker's incarnation may have voted in the cluster
+	// RaisesLevel says that the program raises a cluster that is too old. Release 1.5 and earlier ones serve it instead.
+	RaisesLevel bool `codec:"raisesLevel,omitempty"`
 
 	// Only members get these.
 	Peer      string            `codec:"peer,omitempty"`      // the node's own address
@@ -46,7 +48,7 @@ type Asker struct {
 // Greet answers another node. An incarnation proves who a member is. So only a node that proves its own learns one or, before the
 // cluster has formed, a node in Init.
 func (f Facts) Greet(asker Asker) Greeting {
-	g := Greeting{Node: f.Flags.Node, Witness: f.Flags.Witness, Restore: f.Flags.Restore}
+	g := Greeting{Node: f.Flags.Node, Witness: f.Flags.Witness, Restore: f.Flags.Restore, RaisesLevel: true}
 	switch {
 	case f.Disk.Cluster != "":
 		f.greetAsMember(asker, &g)

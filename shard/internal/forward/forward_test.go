@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
@@ -120,7 +121,7 @@ func (p *batchPeers) Call(ctx context.Context, _ string, request []byte) ([]byte
 }
 
 func forwarderOver(t *testing.T, network peercall.Network) *Forwarder {
-	m := &placement.Map{FeatureLevel: op.Bundles}
+	m := &placement.Map{FeatureLevel: compat.Newest}
 	peers := peercall.New(peercall.Config{Clock: func() int64 { return 0 }})
 	peers.Connect(network)
 	return New(Config{
@@ -218,10 +219,6 @@ func TestSomeWritesAreForwardedAlone(t *testing.T) {
 	f := batchForwarder(t, nil)
 	if f.AddToBatch("n1", 1, op.Request{Raw: make([]byte, batchBytes+1)}, nil) {
 		t.Error("a large write is in a bundle")
-	}
-	f.Map().FeatureLevel--
-	if f.AddToBatch("n1", 1, numbered(1), nil) {
-		t.Error("a bundle goes to a node that may not know bundles")
 	}
 }
 
