@@ -61,10 +61,10 @@ func (n *Node) archiveHasKeys(location string) (bool, error) {
 }
 
 // restoringNode makes the Redis front answer LOADING meanwhile.
-type restoringNode struct{ *shard.Node }
+type restoringNode struct{ *shard.Front }
 
 func (n restoringNode) Starting() error {
-	err := n.Node.Starting()
+	err := n.Front.Starting()
 	if err == nil && n.AwaitsRestore() {
 		return errLoading
 	}
@@ -109,12 +109,12 @@ type relay struct {
 	to   string
 }
 
-func (r relay) SlotHash() (op.Hash, bool) { return r.from.shard.SlotHash() }
+func (r relay) SlotHash() (op.Hash, bool) { return r.from.shard.Front().SlotHash() }
 
 func (r relay) Serve(req op.Request, reply op.Replier) {
 	if r.to == r.from.cfg.ID {
-		r.from.shard.Serve(req, reply)
+		r.from.shard.Front().Serve(req, reply)
 		return
 	}
-	go func() { reply.Reply(r.from.shard.Forward(r.from.ctx, r.to, req)) }() // the front bounds their number, and Forward their time
+	go func() { reply.Reply(r.from.shard.Front().Forward(r.from.ctx, r.to, req)) }() // the front bounds their number, and Forward their time
 }

@@ -46,7 +46,7 @@ func (n *Node) resetStalled(socketBytes int64) (closed int) {
 
 // adjustPlaces lends free memory to connections, and takes it back when the records need it.
 func (n *Node) adjustPlaces() (closed int) {
-	toOpen, toKeep := n.cfg.shares().ForConnections(n.shard.RecordUse())
+	toOpen, toKeep := n.cfg.shares().ForConnections(n.shard.Front().RecordUse())
 	n.places.SetAffordable(int(toOpen / n.connectionCost()))
 	borrowed, others := n.places.Borrowed()
 	kept := int(toKeep / n.connectionCost())

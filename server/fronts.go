@@ -39,7 +39,7 @@ func (n *Node) openFronts() error {
 		open  func(net.Listener) (front, error)
 	}{
 		{"Native", func(l net.Listener) (front, error) {
-			return transport.NewServer(transport.ServerConfig{Listener: l, Handler: n.shard, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held})
+			return transport.NewServer(transport.ServerConfig{Listener: l, Handler: n.shard.Front(), Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held})
 		}},
 		{"Redis", func(l net.Listener) (front, error) {
 			node, settings := n.redisParts()
@@ -55,12 +55,12 @@ func (n *Node) openFronts() error {
 		{"Sentinel", func(l net.Listener) (front, error) { return n.openSentinel(l), nil }},
 		{"HTTP", func(l net.Listener) (front, error) {
 			return httpapi.NewServer(httpapi.Config{
-				Listener: l, Cluster: n.caller, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.MayStop, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Origins: n.cfg.HTTPOrigins, Hosts: n.cfg.knownHosts(),
+				Listener: l, Cluster: n.caller, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.Shutdown().MayStop, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Origins: n.cfg.HTTPOrigins, Hosts: n.cfg.knownHosts(),
 			})
 		}},
 		{"Admin", func(l net.Listener) (front, error) {
 			dashboard := web.New(web.Config{Cluster: n.caller, State: n.dashboard, History: func(after int64) any { return n.load.After(after) }})
-			return admin.NewServer(admin.Config{Listener: l, Dashboard: dashboard, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.MayStop, MayStopAsTold: n.shard.MayStopAsTold, Metrics: n.metrics(), Logger: n.log, Users: n.shard.Users(), Hosts: n.cfg.knownHosts(), Requests: n.requests, HotKeys: n.hotKeys}), nil
+			return admin.NewServer(admin.Config{Listener: l, Dashboard: dashboard, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.Shutdown().MayStop, MayStopAsTold: n.shard.Shutdown().MayStopAsTold, Metrics: n.metrics(), Logger: n.log, Users: n.shard.Users(), Hosts: n.cfg.knownHosts(), Requests: n.requests, HotKeys: n.hotKeys}), nil
 		}},
 	} {
 		l := n.listeners[f.field]
@@ -114,4 +114,4 @@ func (fs fronts) end(end func(front) error) error {
 	return errors.Join(errs...)
 }
 
-var _ op.Looker = (*shard.Node)(nil)
+var _ op.Looker = (*shard.Front)(nil)

@@ -98,12 +98,12 @@ func (f gatedFront) Serve() error {
 
 // gatedNode makes the Redis front answer LOADING until the gate is open.
 type gatedNode struct {
-	*shard.Node
+	*shard.Front
 	gate *gate
 }
 
 func (n *gatedNode) Starting() error {
-	err := n.Node.Starting()
+	err := n.Front.Starting()
 	if !n.gate.isOpen.Load() && !n.gate.hasUsers() {
 		return fmt.Errorf("%w; %w", cmp.Or(err, errLoading), startup.ErrUsersPending)
 	}

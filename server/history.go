@@ -31,7 +31,7 @@ func (n *Node) recordLoad() {
 func (n *Node) sampleLoad() {
 	ctx, cancel := context.WithTimeout(n.ctx, loadhistory.Step)
 	defer cancel()
-	asked := n.shard.WallTime() // nodes answer at once, but one that is down delays the result
+	asked := n.shard.Front().WallTime() // nodes answer at once, but one that is down delays the result
 	var nodes []op.NodeStatus
 	if err := n.ask(ctx, op.Status{All: true}, &nodes); err != nil {
 		return // the next sample covers this step too
@@ -39,4 +39,4 @@ func (n *Node) sampleLoad() {
 	n.load.Record(asked, n.shard.Map().Capacity(), nodes)
 }
 
-func (n *Node) wallMillis() int64 { return n.shard.WallTime().UnixMilli() }
+func (n *Node) wallMillis() int64 { return n.shard.Front().WallTime().UnixMilli() }

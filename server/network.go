@@ -67,17 +67,17 @@ func (n *Node) joinNetwork(fabric *peer.Fabric) (*peer.Network, error) {
 	cfg := peer.Config{
 		Self:    n.self,
 		Certs:   n.certs,
-		Address: n.shard.Address,
-		Verify:  func(remote peer.Identity) error { return n.shard.Verify(remote.Node, remote.Incarnation) },
+		Address: n.shard.PeerHandler().Address,
+		Verify:  func(remote peer.Identity) error { return n.shard.PeerHandler().Verify(remote.Node, remote.Incarnation) },
 		Handle: func(ctx context.Context, from peer.From, request []byte) ([]byte, error) {
-			return n.shard.HandleCall(ctx, shard.Caller{Node: from.Node, Incarnation: from.Incarnation, Member: from.Member, Origin: from.Origin}, request)
+			return n.shard.PeerHandler().HandleCall(ctx, shard.Caller{Node: from.Node, Incarnation: from.Incarnation, Member: from.Member, Origin: from.Origin}, request)
 		},
-		Departed:      n.shard.Departed,
-		Leaving:       n.shard.DropLeases,
-		Farewell:      n.shard.Farewell,
+		Departed:      n.shard.PeerHandler().Departed,
+		Leaving:       n.shard.PeerHandler().DropLeases,
+		Farewell:      n.shard.PeerHandler().Farewell,
 		MaxCalls:      shard.MaxCalls + shard.MaxWaitingCalls,
 		MaxConns:      countPeerConns(openFiles()),
-		HeartbeatWait: n.shard.Beat(),
+		HeartbeatWait: n.shard.PeerHandler().Beat(),
 		Memory:        n.memory,
 		Logger:        n.log,
 	}

@@ -14,7 +14,7 @@ func (n *Node) backlogConfig() backlog.Config {
 
 func (n *Node) trimOutboxes() {
 	retention.Trimmer{
-		Node: n.backlogConfig(), Client: direct.Within(n.caller, new(caller.Seen), access.System), Use: n.shard.RecordUse, Log: n.log,
+		Node: n.backlogConfig(), Client: direct.Within(n.caller, new(caller.Seen), access.System), Use: n.shard.Front().RecordUse, Log: n.log,
 		Led: func() []uint64 { return ledGroups(n.shard.Status()) },
 	}.Run(n.ctx)
 }

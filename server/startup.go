@@ -66,12 +66,12 @@ func (n *Node) runSteps(steps startup.Steps) (err error) {
 
 // openPrivateFronts also sets node.AccountOf.
 func (n *Node) openPrivateFronts(node *startup.Node) (fronts, error) {
-	native, err := transport.NewServer(transport.ServerConfig{Listener: node.Native, Handler: n.shard, Users: access.Open(), Logger: n.log})
+	native, err := transport.NewServer(transport.ServerConfig{Listener: node.Native, Handler: n.shard.Front(), Users: access.Open(), Logger: n.log})
 	if err != nil {
 		return nil, err
 	}
 	redis, err := resp.NewServer(resp.ServerConfig{
-		Listener: node.Redis, Cluster: n.caller, Node: isolatedNode{n.shard}, Replicas: n.shard.Replicas(), Standalone: true, Logger: n.log,
+		Listener: node.Redis, Cluster: n.caller, Node: isolatedNode{n.shard.Front()}, Replicas: n.shard.Replicas(), Standalone: true, Logger: n.log,
 		MaxWait: time.Minute,
 	})
 	if err != nil {
@@ -99,7 +99,7 @@ func (n *Node) saveAtStop() error {
 }
 
 // isolatedNode keeps the private Redis front away from other nodes. Their messages belong to the public one.
-type isolatedNode struct{ *shard.Node }
+type isolatedNode struct{ *shard.Front }
 
 func (isolatedNode) Others() []string                            { return nil }
 func (isolatedNode) OnTold(func(string, []byte) ([]byte, error)) {}
@@ -121,10 +121,10 @@ func (s plannedSettings) Load(name string) (int64, bool) {
 // redisParts returns the node and its settings as the public Redis front sees them.
 func (n *Node) redisParts() (resp.Node, resp.SettingStore) {
 	if n.gate == nil {
-		return restoringNode{n.shard}, n.settings
+		return restoringNode{n.shard.Front()}, n.settings
 	}
 	if err := n.settings.noteDirectives(n.cfg.plan.NodeSettings); err != nil { // the node must be able to start on a full disk
 		n.log.Warn("edited directives do not replace the values of CONFIG SET", "err", err)
 	}
-	return &gatedNode{n.shard, n.gate}, plannedSettings{n.settings, n.cfg.plan.NodeSettings}
+	return &gatedNode{n.shard.Front(), n.gate}, plannedSettings{n.settings, n.cfg.plan.NodeSettings}
 }

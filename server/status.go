@@ -34,7 +34,7 @@ func (n *Node) describe(s *op.NodeStatus) {
 	s.ClientMemory = op.Usage{Used: n.memory.Unreserved(), Limit: n.memory.Limit()}
 	s.BadCertificate = slices.ContainsFunc(n.allCerts, (*certs.Directory).EndsSoon)
 	if key := n.requests.Hot(); key != nil {
-		hash, _ := n.shard.SlotHash()
+		hash, _ := n.shard.Front().SlotHash()
 		s.HotSlots = []uint16{hash.SlotOf(key)}
 	}
 	for _, r := range n.requests.Last(shownSlow) {

@@ -23,7 +23,7 @@ func askLatest(ctx context.Context, t *testing.T, n *Node, level op.Level, keys 
 		read := op.Request{Level: level, Op: op.Get{Key: []byte(key)}}
 		question = peercall.AppendPart(question, read.AppendTo(nil))
 	}
-	answer, err := n.HandleCall(ctx, Caller{Node: "n2", Member: true}, question)
+	answer, err := n.PeerHandler().HandleCall(ctx, Caller{Node: "n2", Member: true}, question)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/replaced"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
@@ -22,13 +23,12 @@ func (n *Node) Configure(ctx context.Context, decide func(replaced.Cluster) op.O
 	return n.admin.Configure(ctx, decide)
 }
 
-// markUsersStale follows the load of the saved map. A single node has missed no change, so its logins do not wait.
-func (n *Node) markUsersStale() {
-	patience := loginPatience
-	if len(n.Map().Nodes) == 1 {
-		patience = 0
+// loginPatienceIn is 0 for a single node, which has missed no change.
+func loginPatienceIn(saved *placement.Map) time.Duration {
+	if len(saved.Nodes) == 1 {
+		return 0
 	}
-	n.cluster.Users.MarkStale(n.ctx, patience)
+	return loginPatience
 }
 
 // replaceSavedMap comes before the node serves clients that need no login.

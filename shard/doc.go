@@ -1,10 +1,11 @@
 // Package shard is a node: it holds replicas of Raft groups, and serves requests.
 //
-// A [Node] is a facade. It creates its parts (wiring.go), starts them (start.go), and passes work to them. No part holds the Node.
+// A [Node] creates its parts (wiring.go), starts them (start.go), and hands them out. No part holds the Node.
 //
-//   - Clients' requests arrive at [Node.Serve]. router.go finds the group of their keys.
-//   - Other nodes' calls arrive at [Node.HandleCall], in rpc.go.
-//   - Each new cluster map makes the node open and close replicas. The map belongs to group 0, the meta group.
+//   - Clients' requests arrive at the [Front]. Package router finds the group of their keys.
+//   - Other nodes' calls arrive at the [PeerHandler], in rpc.go.
+//   - Each new cluster map makes the node open and close replicas (followmap.go). The map belongs to group 0, the meta group.
+//   - [Shutdown] hands the node's work to others before it is closed.
 //
 // Each mechanism has a folder in internal, which begins with a doc.go. docs/internals/architecture.md lists them.
 //

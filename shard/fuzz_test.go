@@ -62,7 +62,7 @@ func FuzzHandleCall(f *testing.F) {
 				continue
 			}
 			for _, member := range []bool{false, true} {
-				b, err := n.HandleCall(ctx, Caller{Node: "n2", Member: member}, append([]byte{byte(kind)}, document...))
+				b, err := n.PeerHandler().HandleCall(ctx, Caller{Node: "n2", Member: member}, append([]byte{byte(kind)}, document...))
 				if b != nil && err != nil {
 					t.Fatalf("kind %d: answer %v, err %v; want only one of them", kind, b, err)
 				}

@@ -54,7 +54,7 @@ func startLone(b *testing.B, groups int) *shard.Node {
 	for written := false; !written; time.Sleep(time.Millisecond) {
 		var answer replies
 		answer.Add(1)
-		n.Serve(op.Request{Op: set, Raw: op.AppendCommand(nil, op.Command{Op: set})}, &answer)
+		n.Front().Serve(op.Request{Op: set, Raw: op.AppendCommand(nil, op.Command{Op: set})}, &answer)
 		answer.Wait()
 		written = answer.failed.Load() == nil
 	}
@@ -99,7 +99,7 @@ func BenchmarkNode(b *testing.B) {
 					var answers replies
 					answers.Add(clients)
 					for range clients {
-						n.Serve(req, &answers)
+						n.Front().Serve(req, &answers)
 					}
 					if answers.Wait(); answers.failed.Load() != nil {
 						b.Fatal(answers.failed.Load())
@@ -129,7 +129,7 @@ func BenchmarkLookUp(b *testing.B) {
 						for i := range asked {
 							asked[i] = op.Lookup{Key: keys[i], Slot: op.SlotOf(keys[i]), Fresh: fresh}
 						}
-						if n.LookUp(asked, answer) == together {
+						if n.Front().LookUp(asked, answer) == together {
 							return
 						}
 						time.Sleep(time.Millisecond) // it has no lease yet
@@ -188,7 +188,7 @@ func setAll(b *testing.B, n *shard.Node, keys [][]byte) {
 	answers.Add(len(keys))
 	for _, key := range keys {
 		set := op.Set{Key: key, Value: make([]byte, 128)}
-		n.Serve(op.Request{Op: set, Raw: op.AppendCommand(nil, op.Command{Op: set})}, &answers)
+		n.Front().Serve(op.Request{Op: set, Raw: op.AppendCommand(nil, op.Command{Op: set})}, &answers)
 	}
 	answers.Wait()
 	if err := answers.failed.Load(); err != nil {
@@ -199,11 +199,11 @@ func setAll(b *testing.B, n *shard.Node, keys [][]byte) {
 // lookUpAll sends a request for each read at which a burst stops, as a connection does.
 func lookUpAll(n *shard.Node, asked []op.Lookup) {
 	for len(asked) > 0 {
-		asked = asked[n.LookUp(asked, func(int, *op.Result) bool { return true }):]
+		asked = asked[n.Front().LookUp(asked, func(int, *op.Result) bool { return true }):]
 		if len(asked) > 0 {
 			var answer replies
 			answer.Add(1)
-			n.Serve(op.Request{Op: op.Get{Key: asked[0].Key}, Level: op.Fresh}, &answer)
+			n.Front().Serve(op.Request{Op: op.Get{Key: asked[0].Key}, Level: op.Fresh}, &answer)
 			answer.Wait()
 			asked = asked[1:]
 		}

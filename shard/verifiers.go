@@ -3,16 +3,19 @@ package shard
 import (
 	"context"
 
+	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/auth/login"
+	"github.com/ringraft/ringraft/shard/internal/metagroup"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
 
 // newVerifierExchange connects package login to the cluster map and the other nodes.
-func (n *Node) newVerifierExchange() *login.Exchange {
+func newVerifierExchange(cluster *metagroup.View, peers *peercall.Client, others func() []string) *login.Exchange {
 	return login.NewExchange(login.ExchangeConfig{
-		Verifiers: n.cluster.Users.Verifiers(), Hashes: n.slowHashes, Others: n.Others,
+		Verifiers: cluster.Users.Verifiers(), Others: others,
+		Hashes: func() [][]byte { return slowHashes(cluster.Map().Users) },
 		Call: func(ctx context.Context, node string, m login.Message) (entries []login.Entry) {
-			if err := n.peers.Ask(ctx, node, peercall.Verifiers, m, &entries); err != nil {
+			if err := peers.Ask(ctx, node, peercall.Verifiers, m, &entries); err != nil {
 				return nil // the node is down
 			}
 			return entries
@@ -20,8 +23,8 @@ func (n *Node) newVerifierExchange() *login.Exchange {
 	})
 }
 
-func (n *Node) slowHashes() (hashes [][]byte) {
-	for _, account := range n.cluster.Map().Users {
+func slowHashes(users []access.Account) (hashes [][]byte) {
+	for _, account := range users {
 		for _, secret := range account.Secrets {
 			if len(secret.Salt) > 0 {
 				hashes = append(hashes, secret.Hash)

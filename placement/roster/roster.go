@@ -277,3 +277,6 @@ func (p *peer) noteDown() {
 		p.card.Member.Down = true
 	}
 }
+
+// IsLed reports whether a leader of a group is known.
+func (r *Roster) IsLed(group uint64) bool { return r.View().Leader(group) != "" }

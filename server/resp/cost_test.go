@@ -173,7 +173,7 @@ type costNode struct {
 func measureCosts(t *testing.T, cases []costCase, size int) (costs []commandCost) {
 	bubble.Test(t, func(t *testing.T) {
 		n := &costNode{testNode: newTestNode(t), t: t, listener: newPipes(), size: size}
-		startServer(t, ServerConfig{Node: n.Node, Replicas: n.Replicas(), Listener: n.listener})
+		startServer(t, ServerConfig{Node: n.Node, Replicas: n.Shard.Replicas(), Listener: n.listener})
 		n.fill()
 		n.CountRecords(&n.records)
 		for _, c := range cases {

@@ -28,7 +28,7 @@ func TestAFlushInATransactionSplitsNoOtherOne(t *testing.T) {
 	other := connect(t, node)
 	other.want("SET {t}old 1", "+OK")
 	interfere := sync.OnceFunc(func() { other.want("MSET {t}old 2 {t}new 2", "+OK") })
-	_, addr := startServer(t, ServerConfig{Node: node, Replicas: hookedReplicas{node.Replicas(), interfere}})
+	_, addr := startServer(t, ServerConfig{Node: node, Replicas: hookedReplicas{node.Shard.Replicas(), interfere}})
 	got := dial(t, addr).transaction("FLUSHDB", "SET own 1")
 	if got != "[+OK +OK]" {
 		t.Errorf("got %s, want two OK", got)
@@ -43,7 +43,7 @@ func TestAFlushInATransactionGivesUpIfKeysKeepComing(t *testing.T) {
 	other.want("SET {t}old 1", "+OK")
 	var created atomic.Int64
 	create := func() { other.want(fmt.Sprint("SET {t}", created.Add(1), " 1"), "+OK") }
-	_, addr := startServer(t, ServerConfig{Node: node, Replicas: hookedReplicas{node.Replicas(), create}})
+	_, addr := startServer(t, ServerConfig{Node: node, Replicas: hookedReplicas{node.Shard.Replicas(), create}})
 	c := dial(t, addr)
 	got := c.transaction("FLUSHDB", "PING")
 	if !strings.HasPrefix(got, "-ERR transaction: cannot flush") {

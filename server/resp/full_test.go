@@ -64,7 +64,7 @@ func fillEvenly(node *testNode, c *testClient) {
 
 // emptiestGroup returns the group with the fewest bytes per slot.
 func emptiestGroup(node *testNode) uint64 {
-	groups := slices.DeleteFunc(node.Status().Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 })
+	groups := slices.DeleteFunc(node.Shard.Status().Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 })
 	perSlot := func(r op.ReplicaStatus) int64 { return r.Bytes / int64(node.Map().NumSlots(r.Group)) }
 	return slices.MinFunc(groups, func(a, b op.ReplicaStatus) int { return cmp.Compare(perSlot(a), perSlot(b)) }).Group
 }
@@ -92,7 +92,7 @@ func changeAndWait(t *testing.T, node *testNode, change op.Op) {
 	behind := func(r op.ReplicaStatus) bool {
 		return r.Rules != nil && (r.Rules.Applying || r.Rules.Epoch < node.Map().Epoch)
 	}
-	for slices.ContainsFunc(node.Status().Replicas, behind) {
+	for slices.ContainsFunc(node.Shard.Status().Replicas, behind) {
 		<-time.After(time.Millisecond)
 	}
 }

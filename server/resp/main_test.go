@@ -145,7 +145,7 @@ func startServer(t testing.TB, cfg ServerConfig) (*Server, string) {
 		cfg.Replicas = noReplicas{}
 	}
 	if node, ok := cfg.Node.(*testNode); ok && !node.remote && cfg.Replicas == (noReplicas{}) {
-		cfg.Replicas = node.Replicas()
+		cfg.Replicas = node.Shard.Replicas()
 	}
 	s, err := NewServer(cfg)
 	if err != nil {

@@ -12,7 +12,7 @@ func TestARunThatOnlyReadsShowsOneInstant(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	var left atomic.Int64
-	_, addr := startServer(t, ServerConfig{Node: node, Replicas: hookedReplicas{node.Replicas(), func() {
+	_, addr := startServer(t, ServerConfig{Node: node, Replicas: hookedReplicas{node.Shard.Replicas(), func() {
 		if left.Add(-1) == 0 {
 			node.Do(op.Request{Op: op.Set{Key: []byte("a"), Value: []byte("new")}})
 			node.Do(op.Request{Op: op.Set{Key: []byte("b"), Value: []byte("new")}})

@@ -105,7 +105,7 @@ func newSharedKeysRig(t *testing.T, connections int, remote bool) *sharedKeysRig
 	rig := &sharedKeysRig{t: t, redis: dialOracle(t)}
 	node := newTestNode(t)
 	changeAndWait(t, node, op.SetConfig{Name: "max-value-bytes", Value: strconv.Itoa(op.MaxValueLimit)})
-	rig.reads = &faultyReads{Replicas: node.Replicas(), remote: remote}
+	rig.reads = &faultyReads{Replicas: node.Shard.Replicas(), remote: remote}
 	node.bend = rig.reads.answer
 	_, addr := startServer(t, ServerConfig{Node: node, Replicas: rig.reads, CommandTimeout: time.Minute, MaxWait: time.Minute, MaxUnsent: 1 << 30})
 	for range connections {

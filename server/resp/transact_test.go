@@ -134,7 +134,7 @@ func TestACollectionThatChangesWhileItIsReadIsReadAgain(t *testing.T) {
 		}
 		cfg := ServerConfig{Node: node}
 		if node.remote = !here; here {
-			cfg.Replicas = hookedReplicas{node.Replicas(), interfere}
+			cfg.Replicas = hookedReplicas{node.Shard.Replicas(), interfere}
 		} else {
 			node.setHold(func(op.Request) bool { interfere(); return false })
 		}
@@ -150,7 +150,7 @@ func TestACollectionThatShrinksWhileItIsReadIsNotDamaged(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	var left atomic.Int64
-	_, addr := startServer(t, ServerConfig{Node: node, Replicas: hookedReplicas{node.Replicas(), func() {
+	_, addr := startServer(t, ServerConfig{Node: node, Replicas: hookedReplicas{node.Shard.Replicas(), func() {
 		if left.Add(-1) == 0 {
 			node.Do(op.Request{Op: op.Element{Key: []byte("k"), Name: []byte("lpop"), Args: [][]byte{[]byte("999")}}})
 		}

@@ -72,7 +72,7 @@ func TestAValueThatChangesAfterItsHeadWasReadIsReadAgain(t *testing.T) {
 		if remote {
 			node.setHold(func(op.Request) bool { interfere(); return false })
 		} else {
-			cfg.Replicas = hookedReplicas{node.Replicas(), interfere}
+			cfg.Replicas = hookedReplicas{node.Shard.Replicas(), interfere}
 		}
 		_, addr := startServer(t, cfg)
 		dial(t, addr).wantEval("[:5000 :5000]", `return {redis.call("strlen", "{p}0"), #redis.call("get", "{p}0")}`, "0")

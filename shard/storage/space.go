@@ -151,6 +151,24 @@ func (d *Dir) SpareBytes() int64 { return d.space.spareBytes() }
 // Free is as for [Dir]. There is no disk.
 func (m *Memory) Free() (bytes int64, known bool) { return 0, false }
 
+// Room has no limit, except that there is no reserve for deletes after SetFull.
+func (m *Memory) Room() Room {
+	room := Room{Writes: math.MaxInt64, Deletes: math.MaxInt64, Snapshots: math.MaxInt64}
+	if m.Full() != nil {
+		room.Deletes = -1
+	}
+	return room
+}
+
+// DiskSize is 0.
+func (m *Memory) DiskSize() int64 { return 0 }
+
+// MaxBytes is 0, which is no bound.
+func (m *Memory) MaxBytes() int64 { return 0 }
+
+// KeepSpare does nothing, since the log has no segments.
+func (m *Memory) KeepSpare(int64) {}
+
 // Full is as for [Dir]: it returns the error set by SetFull.
 func (m *Memory) Full() error {
 	m.mu.Lock()

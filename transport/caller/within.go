@@ -58,7 +58,7 @@ type Host interface {
 	Problem(group uint64) string
 }
 
-// guide is a Host that knows the leaders of all groups. shard.Node documents the methods.
+// guide is a Host that knows the leaders of all groups. shard.Front documents the methods.
 type guide interface {
 	Leader(slot uint16) (node string, reign context.Context)
 	Reachable(node string) bool

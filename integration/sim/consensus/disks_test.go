@@ -158,7 +158,7 @@ func TestSimHungDiskIsNoticedAndItsNodeReplaced(t *testing.T) {
 		stopped := time.Now()
 		short, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		if err := c.Nodes[hung].Node.Drain(short); err == nil || time.Since(stopped) > 10*time.Second {
+		if err := c.Nodes[hung].Node.Shutdown().Drain(short); err == nil || time.Since(stopped) > 10*time.Second {
 			t.Errorf("the drain of a node that hangs ended after %v with %v", time.Since(stopped), err)
 		}
 		res := <-written

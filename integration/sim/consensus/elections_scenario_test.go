@@ -57,7 +57,7 @@ func (e *election) do(command string) string {
 			e.dead[id] = e.Die(id)
 		}
 	case "stop": // NODE: it hands over first
-		if err := e.Nodes[w[0]].Node.Drain(e.t.Context()); err != nil {
+		if err := e.Nodes[w[0]].Node.Shutdown().Drain(e.t.Context()); err != nil {
 			e.t.Fatal(err)
 		}
 		time.Sleep(atOnce) // all have heard of the new leaders

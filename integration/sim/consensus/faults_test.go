@@ -192,7 +192,7 @@ func TestSimDrainHandsOverWithoutUnknownOutcomes(t *testing.T) {
 		}()
 		time.Sleep(time.Second)
 		for _, m := range c.Init[:2] {
-			if err := c.Nodes[m.ID].Node.Drain(t.Context()); err != nil {
+			if err := c.Nodes[m.ID].Node.Shutdown().Drain(t.Context()); err != nil {
 				t.Errorf("drain %s: %v", m.ID, err)
 			}
 			for _, r := range c.StatusOf(m.ID).Replicas {

@@ -18,7 +18,7 @@ import (
 )
 
 // sessionless is a node to which no group gives a session.
-type sessionless struct{ *shard.Node }
+type sessionless struct{ *shard.Front }
 
 var noSession = op.Result{Err: op.Unavailable("there are too many sessions"), Index: 1}
 
@@ -27,7 +27,7 @@ func (n sessionless) Answer(req op.Request, reply op.Replier) {
 		reply.Reply(noSession)
 		return
 	}
-	n.Node.Answer(req, reply)
+	n.Front.Answer(req, reply)
 }
 
 // TestSimEveryNodeServesEveryGroup asks each of five nodes, of which two have no
@@ -143,7 +143,7 @@ func loseReplies(t *testing.T, c *simcluster.Cluster, inSession bool) {
 	key := []byte("n")
 	if !inSession {
 		for _, s := range c.Nodes {
-			s.Caller = callerpkg.Within(sessionless{s.Node}, 5*time.Second)
+			s.Caller = callerpkg.Within(sessionless{s.Node.Front()}, 5*time.Second)
 		}
 	}
 	done, unknown := 0, 0
@@ -195,7 +195,7 @@ func TestSimLeaderTellsTheLatestOnlyWithAMajority(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 			defer cancel()
-			answer, err := c.Nodes[leader].Node.HandleCall(ctx, shard.Caller{Node: node, Member: true}, question)
+			answer, err := c.Nodes[leader].Node.PeerHandler().HandleCall(ctx, shard.Caller{Node: node, Member: true}, question)
 			if err != nil || len(answer) == 0 {
 				return false
 			}

@@ -36,7 +36,7 @@ func TestSimLookupsAllocateNothing(t *testing.T) {
 					return true
 				}
 				const runs = 100
-				allocs := testing.AllocsPerRun(runs, func() { answered += n.Node.LookUp(asked, answer) })
+				allocs := testing.AllocsPerRun(runs, func() { answered += n.Node.Front().LookUp(asked, answer) })
 				if allocs != 0 || found != (runs+1)*keys || answered != (runs+1)*asks {
 					t.Errorf("%s at level %s: %v allocations for %d lookups, want none; %d answered, %d found in %d runs",
 						id, level, allocs, asks, answered, found, runs+1)

@@ -139,7 +139,7 @@ func TestSimDrainOfAllNodesAtOnceEnds(t *testing.T) {
 		drained := make(chan error, len(c.Init))
 		started := time.Now()
 		for _, m := range c.Init {
-			go func() { drained <- c.Nodes[m.ID].Node.Drain(t.Context()) }()
+			go func() { drained <- c.Nodes[m.ID].Node.Shutdown().Drain(t.Context()) }()
 		}
 		failed := 0
 		for range c.Init {
@@ -176,7 +176,7 @@ func TestSimNodeClosesWhateverIsUnderWay(t *testing.T) {
 					id := asked
 					asked++
 					req.Raw = op.AppendCommand(nil, req.Command())
-					c.Nodes[victim].Node.Serve(req, replyFunc(func(res op.Result) {
+					c.Nodes[victim].Node.Front().Serve(req, replyFunc(func(res op.Result) {
 						mu.Lock()
 						defer mu.Unlock()
 						answered[id]++
@@ -199,7 +199,7 @@ func TestSimNodeClosesWhateverIsUnderWay(t *testing.T) {
 			}
 			mu.Unlock()
 			late := make(simcluster.ReplyChan, 1)
-			node.Serve(op.Request{Op: op.Status{}}, late)
+			node.Front().Serve(op.Request{Op: op.Status{}}, late)
 			if res := <-late; !errors.Is(res.Err, op.ErrUnavailable) {
 				t.Errorf("a closed node answers %+v, want it unavailable", res)
 			}

@@ -116,7 +116,7 @@ func checkReader(c *simcluster.Cluster, id string) {
 		latest := []op.Lookup{{Key: key, Slot: testhash.Hash().SlotOf(key), Fresh: true}}
 		if !suite.ComesTrue(3*time.Second, func() bool { // a lease comes with frequent reads
 			c.Get(id, key, op.Fresh, 0)
-			return c.Nodes[id].Node.LookUp(latest, func(int, *op.Result) bool { return true }) == 1
+			return c.Nodes[id].Node.Front().LookUp(latest, func(int, *op.Result) bool { return true }) == 1
 		}) {
 			c.T.Errorf("%s does not answer the latest of group %d from memory", id, g.ID)
 		}

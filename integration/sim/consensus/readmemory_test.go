@@ -23,7 +23,7 @@ func TestSimAFollowerWithoutALeaseReservesMemory(t *testing.T) {
 		time.Sleep(5 * time.Second) // the leader would answer for a follower that is behind
 		follower := c.Nodes[c.Follower(0, 1)].Node
 		reader := fullReader{make(simcluster.ReplyChan, 1)}
-		follower.Answer(op.Request{Epoch: follower.MapEpoch(), Level: op.Linearizable, Op: op.MGet{Keys: [][]byte{key}}}, reader)
+		follower.Front().Answer(op.Request{Epoch: follower.Front().MapEpoch(), Level: op.Linearizable, Op: op.MGet{Keys: [][]byte{key}}}, reader)
 		if res := <-reader.ReplyChan; !res.Err.Is(op.ErrOutOfMemory) {
 			t.Errorf("an answer of %d bytes, %v; want %v", res.Payload(), res.Err, op.ErrOutOfMemory)
 		}

@@ -26,7 +26,7 @@ func TestSimAReplicaThatIsBehindReportsNoPendingWrite(t *testing.T) {
 		pending := func() int64 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			return follower.Node.CurrentRecordUse(ctx, nil).Total().Pending
+			return follower.Node.Front().CurrentRecordUse(ctx, nil).Total().Pending
 		}
 		if pending() == 0 {
 			t.Fatal("an open draft does not count")
@@ -40,7 +40,7 @@ func TestSimAReplicaThatIsBehindReportsNoPendingWrite(t *testing.T) {
 		draft.Discard = true
 		c.Do(draft, op.Linearizable)
 		current := pending()
-		if past := follower.Node.RecordUse().Total().Pending; past == 0 || current != 0 {
+		if past := follower.Node.Front().RecordUse().Total().Pending; past == 0 || current != 0 {
 			t.Errorf("%d bytes are pending in its old state, and %d count; want some and none", past, current)
 		}
 	})

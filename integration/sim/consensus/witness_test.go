@@ -320,7 +320,7 @@ func failureOfStart(c *simcluster.Cluster, id string) error {
 func TestSimARunningClusterGetsAWitnessAndLosesIt(t *testing.T) {
 	simcluster.RunWithShortLogs(t, 2, func(t *testing.T, c *simcluster.Cluster) {
 		stop := c.Writing()
-		if err := c.Nodes["n3"].Node.Drain(t.Context()); err != nil {
+		if err := c.Nodes["n3"].Node.Shutdown().Drain(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		restartAs(c, "n3", true)

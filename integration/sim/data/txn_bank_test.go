@@ -99,7 +99,7 @@ func (b *bank) at(id string, o op.Op, level op.Level) op.Result {
 	req := op.Request{Op: o, Level: level}
 	req.Raw = op.AppendCommand(nil, req.Command())
 	reply := make(simcluster.ReplyChan, 1)
-	node.Serve(req, reply)
+	node.Front().Serve(req, reply)
 	return <-reply
 }
 

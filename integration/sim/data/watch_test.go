@@ -189,7 +189,7 @@ func TestSimWaitsEnd(t *testing.T) {
 				wanted[cl] = min(patience, leaves)
 				time.AfterFunc(leaves, func() { cl.left.Store(true) })
 			}
-			c.Nodes[node].Node.Serve(op.Request{Op: op.Follow{Prefix: true, From: op.Cursor{Index: 1 << 40}, Limit: 1, Wait: patience.Milliseconds()}}, cl)
+			c.Nodes[node].Node.Front().Serve(op.Request{Op: op.Follow{Prefix: true, From: op.Cursor{Index: 1 << 40}, Limit: 1, Wait: patience.Milliseconds()}}, cl)
 		}
 		time.Sleep(stops)
 		c.Halt(node)

@@ -396,7 +396,7 @@ func TestSimARecoveredReplicaConfirmsNoOldLeader(t *testing.T) {
 		}
 		c.Nodes[old].Fault.Store(&slowLog)
 		c.Fabric.Heal(old, survivor)
-		suite.ComesTrue(time.Minute, func() bool { return c.Nodes[old].Node.Reachable(survivor) })
+		suite.ComesTrue(time.Minute, func() bool { return c.Nodes[old].Node.Front().Reachable(survivor) })
 		c.Fabric.Cut(old, loyal)
 		if res := c.At(old, op.Get{Key: key}, op.Linearizable); string(res.Value) == "old" {
 			t.Error("the old leader shows a value that the recovered group has replaced")

@@ -64,7 +64,7 @@ func TestSimMGetNoticesAKeyThatComesAndGoes(t *testing.T) {
 		m := c.ClusterMap()
 		var early string // in another remote group
 		for _, g := range m.Groups[1:] {
-			if c.Nodes[c.entry].Node.Shown(g.ID) == 0 {
+			if c.Nodes[c.entry].Node.Front().Shown(g.ID) == 0 {
 				early = string(workload.KeyOf(m, g.ID))
 			}
 		}

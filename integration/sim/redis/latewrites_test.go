@@ -125,7 +125,7 @@ func TestSimADeposedLeaderForwardsNoBacklog(t *testing.T) {
 		healed := time.Now()
 		for replaced := (time.Time{}); replaced.Before(healed) && time.Since(healed) < time.Minute; {
 			time.Sleep(time.Millisecond)
-			replaced, _ = c.Nodes[leader].Node.Deposed(1)
+			replaced, _ = c.Nodes[leader].Node.Front().Deposed(1)
 		}
 		<-c.beginCommand(conn, "SET KEY old")
 		time.Sleep(time.Second)
@@ -159,11 +159,11 @@ func TestSimAMasterThatHandsOverForwardsItsWrites(t *testing.T) {
 		if err := node.Master().FailOver(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if !suite.ComesTrue(time.Minute, func() bool { return !node.Leads(1) && c.Leader(1) != "" }) {
+		if !suite.ComesTrue(time.Minute, func() bool { return !node.Front().Leads(1) && c.Leader(1) != "" }) {
 			t.Fatal("the group stays at the former master")
 		}
 		for group := range uint64(2) {
-			replaced, pending := node.Deposed(group)
+			replaced, pending := node.Front().Deposed(group)
 			if pending || time.Since(replaced) < 5*time.Second {
 				t.Errorf("group %d: the handover counts as a deposition", group)
 			}

@@ -33,7 +33,7 @@ func withRange(hash op.Hash, ports int) func(*shard.Config) {
 
 // portOf returns the name of a replica's cluster port.
 func (c *farCluster) portOf(node string, group uint64) string {
-	return portName(node, 7000+c.Nodes[node].Node.Roster().View().Members[node].Ports.IndexOf(group))
+	return portName(node, 7000+c.Nodes[node].Node.Front().Roster().View().Members[node].Ports.IndexOf(group))
 }
 
 // shards returns the slots of each id and address in CLUSTER NODES. A replica has those of its master.

@@ -45,7 +45,7 @@ func (cost farCost) count(kind int) (calls int) {
 func (c *scaleCluster) remoteLeaders() int {
 	leaders := map[string]bool{}
 	for _, g := range c.ClusterMap().Groups {
-		if c.Nodes[c.entry].Node.Shown(g.ID) == 0 {
+		if c.Nodes[c.entry].Node.Front().Shown(g.ID) == 0 {
 			leaders[c.Leader(g.ID)] = true
 		}
 	}

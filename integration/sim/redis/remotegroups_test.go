@@ -134,7 +134,7 @@ func TestSimALateForwardedScriptDoesNothing(t *testing.T) {
 			// The call's deadline refuses it now. This copy stands for one that has stalled behind that check.
 			const deadlineBytes = 9
 			untimed := append([]byte{byte(kindOfCall(request))}, request[1:len(request)-deadlineBytes]...)
-			_, err := leader.HandleCall(t.Context(), shard.Caller{Node: c.entry, Member: true}, untimed)
+			_, err := leader.PeerHandler().HandleCall(t.Context(), shard.Caller{Node: c.entry, Member: true}, untimed)
 			answered.Store(err == nil)
 		})
 		client := c.connect(c.entry)
@@ -376,7 +376,7 @@ func TestSimSleepingReadsTakeNoPlaceFromWrites(t *testing.T) {
 		sleep := op.Follow{OnSlot: m.SlotOf(key), Key: key, From: op.Cursor{Index: 1 << 40}, Limit: 1, Wait: 1000}
 		var sleeping sync.WaitGroup
 		for range 2100 {
-			sleeping.Go(func() { c.Nodes[c.entry].Node.Forward(t.Context(), leader, op.Request{Op: sleep}) })
+			sleeping.Go(func() { c.Nodes[c.entry].Node.Front().Forward(t.Context(), leader, op.Request{Op: sleep}) })
 		}
 		time.Sleep(100 * time.Millisecond)
 		if cost := c.measure(func() { client.want("OK", "SET {t}a 2") }); cost.rounds > 2+roundsSlack {

@@ -16,7 +16,7 @@ import (
 func (c *scaleCluster) awaitSuccessor(former string) {
 	c.T.Helper()
 	for range 10_000 {
-		leader := c.Nodes[c.entry].Node.Roster().View().Leader(c.group.ID)
+		leader := c.Nodes[c.entry].Node.Front().Roster().View().Leader(c.group.ID)
 		if leader != "" && leader != former {
 			return
 		}
@@ -69,7 +69,7 @@ func (c *scaleCluster) loseMajority(stop func(node string)) (survivor string) {
 func (c *scaleCluster) wantRefusals(node string) (entries uint64) {
 	healthy := c.ClusterMap().Groups[1].ID
 	keys := strings.NewReplacer("lost", c.tag, "healthy", string(workload.KeyOf(c.ClusterMap(), healthy)))
-	logged := func() uint64 { return c.Nodes[c.entry].Node.Shown(healthy) }
+	logged := func() uint64 { return c.Nodes[c.entry].Node.Front().Shown(healthy) }
 	before := logged()
 	conn := c.fronts.dial(node)
 	for _, commands := range []string{

@@ -83,7 +83,7 @@ func newTunedScaleCluster(t *testing.T, nodes, groups int, tune func(*shard.Conf
 	c.tag = "{" + string(workload.KeyOf(m, c.group.ID)) + "}"
 	for _, node := range c.Without(c.Leader(c.group.ID)) {
 		c.entry = node
-		if c.Nodes[node].Node.Shown(c.group.ID) == 0 {
+		if c.Nodes[node].Node.Front().Shown(c.group.ID) == 0 {
 			break
 		}
 	}

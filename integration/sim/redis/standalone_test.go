@@ -33,7 +33,7 @@ func (o simObserver) Topology() resp.Topology {
 	master, _, _ := o.node.Master().Current()
 	topology := resp.Topology{Master: resp.Instance{Node: master.ID, Address: master.Redis}}
 	for _, other := range o.node.Master().Candidates() {
-		if other.ID != o.node.ID() && !other.Down {
+		if other.ID != o.node.Front().ID() && !other.Down {
 			topology.Others = append(topology.Others, resp.Instance{Node: other.ID, Address: other.Redis})
 		}
 	}

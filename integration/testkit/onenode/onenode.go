@@ -21,7 +21,8 @@ import (
 
 // Node is the only node of its cluster, which has four groups.
 type Node struct {
-	*shard.Node
+	*shard.Front
+	Shard   *shard.Node
 	t       testing.TB
 	store   *storage.Memory
 	network *peer.Network
@@ -51,7 +52,7 @@ func (n *Node) open() error {
 	if n.network, err = peer.NewFabric().Network(peer.Config{Self: self}); err != nil {
 		return err
 	}
-	n.Node, err = shard.New(shard.Config{
+	n.Shard, err = shard.New(shard.Config{
 		ID: self.Node, Native: "127.0.0.1:7401", Redis: "127.0.0.1:6379", Peer: "n1", Store: store,
 		MaxMemoryPolicy: "volatile-allstrings-lru", // a full node then both evicts and refuses
 		Clock:           func() int64 { return time.Now().UnixMilli() + n.ahead.Load() },
@@ -59,8 +60,9 @@ func (n *Node) open() error {
 	if err != nil {
 		return err
 	}
+	n.Front = n.Shard.Front()
 	n.t.Cleanup(func() {
-		if err := errors.Join(n.Close(), n.network.Close(), store.Close()); err != nil {
+		if err := errors.Join(n.Shard.Close(), n.network.Close(), store.Close()); err != nil {
 			n.t.Errorf("end a node: %v", err)
 		}
 	})
@@ -71,12 +73,12 @@ func (n *Node) open() error {
 // so that tests reach that limit quickly, and before those of the protocols.
 func (n *Node) Start(do shard.Do) {
 	n.t.Helper()
-	if err := n.Node.Start(context.Background(), peers{n.network}, do); err != nil {
+	if err := n.Shard.Start(context.Background(), peers{n.network}, do); err != nil {
 		n.t.Fatalf("start a node: %v", err)
 	}
 	for !n.serves() {
 		select {
-		case err := <-n.Failed():
+		case err := <-n.Shard.Failed():
 			n.t.Fatal(err)
 		case <-time.After(time.Millisecond):
 		}
@@ -89,7 +91,7 @@ func (n *Node) Start(do shard.Do) {
 
 // serves reports whether the node leads all groups, and has confirmed its users. A node that is ready may still be at that.
 func (n *Node) serves() bool {
-	if n.Ready() != nil || n.Users().IsStale() {
+	if n.Shard.Ready() != nil || n.Users().IsStale() {
 		return false
 	}
 	led := map[uint64]bool{}
@@ -116,7 +118,8 @@ func (n *Node) Logged() int64 { return n.store.Logged() }
 
 // GroupOf returns the group that owns key.
 func (n *Node) GroupOf(key string) uint64 {
-	return n.Node.GroupOf(n.Node.Map().Hash.SlotOf([]byte(key)))
+	m := n.Map()
+	return m.GroupOf(m.SlotOf([]byte(key)))
 }
 
 // Do answers a request and waits for that.

@@ -53,22 +53,22 @@ func (s *Service) askBy(serve func(*shard.Node, op.Request, op.Replier), id stri
 // serveOrLookUp asks a node as the connection of a client does.
 func serveOrLookUp(node *shard.Node, req op.Request, reply op.Replier) {
 	l, ok := node.Map().Hash.DecodeLookup(req.AppendTo(nil))
-	if ok && node.LookUp([]op.Lookup{l}, func(_ int, res *op.Result) bool { reply.Reply(*res); return true }) == 1 {
+	if ok && node.Front().LookUp([]op.Lookup{l}, func(_ int, res *op.Result) bool { reply.Reply(*res); return true }) == 1 {
 		return
 	}
-	node.Serve(req, reply)
+	node.Front().Serve(req, reply)
 }
 
 // readAsRedisDoes gets the latest as the front for Redis clients does.
 func readAsRedisDoes(node *shard.Node, req op.Request, reply op.Replier) {
 	if get, ok := req.Op.(op.Get); ok {
 		asked := []op.Lookup{{Key: get.Key, Slot: node.Map().Hash.SlotOf(get.Key)}}
-		if node.Refresh(context.Background(), asked) &&
-			node.LookUp(asked, func(_ int, res *op.Result) bool { reply.Reply(*res); return true }) == 1 {
+		if node.Front().Refresh(context.Background(), asked) &&
+			node.Front().LookUp(asked, func(_ int, res *op.Result) bool { reply.Reply(*res); return true }) == 1 {
 			return
 		}
 	}
-	node.Answer(req, reply)
+	node.Front().Answer(req, reply)
 }
 
 const (

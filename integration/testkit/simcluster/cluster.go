@@ -204,8 +204,8 @@ func (c *Cluster) Start(id string) error {
 	}
 	self := peer.Identity{Cluster: store.Identity().Cluster, Node: address, Incarnation: store.Identity().Incarnation}
 	net, err := c.Fabric.Network(peer.Config{
-		Self: self, Address: node.Address, Logger: logs, Departed: node.Departed, Leaving: node.DropLeases, Farewell: node.Farewell, MaxCalls: shard.MaxCalls + shard.MaxWaitingCalls,
-		Verify: func(remote peer.Identity) error { return node.Verify(remote.Node, remote.Incarnation) },
+		Self: self, Address: node.PeerHandler().Address, Logger: logs, Departed: node.PeerHandler().Departed, Leaving: node.PeerHandler().DropLeases, Farewell: node.PeerHandler().Farewell, MaxCalls: shard.MaxCalls + shard.MaxWaitingCalls,
+		Verify: func(remote peer.Identity) error { return node.PeerHandler().Verify(remote.Node, remote.Incarnation) },
 		Handle: func(ctx context.Context, from peer.From, request []byte) ([]byte, error) {
 			if caller, ok := c.known.Load(from.Node); ok {
 				caller.(*Node).Calls.Add(1)
@@ -213,7 +213,7 @@ func (c *Cluster) Start(id string) error {
 			if lag := c.Lag.Load(); lag != nil {
 				(*lag)(request)
 			}
-			return node.HandleCall(ctx, shard.Caller{Node: from.Node, Incarnation: from.Incarnation, Member: from.Member, Origin: from.Origin}, request)
+			return node.PeerHandler().HandleCall(ctx, shard.Caller{Node: from.Node, Incarnation: from.Incarnation, Member: from.Member, Origin: from.Origin}, request)
 		},
 	})
 	if err != nil {
@@ -222,7 +222,7 @@ func (c *Cluster) Start(id string) error {
 	if address != s.ID { // the fabric has taken the name for the address
 		simPeers{net, store}.Join(self.Cluster)
 	}
-	s.Net, s.Caller = net, callerpkg.Within(node, 5*time.Second)
+	s.Net, s.Caller = net, callerpkg.Within(node.Front(), 5*time.Second)
 	s.setRunning(node)
 	s.Inside.Store(s.Caller)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

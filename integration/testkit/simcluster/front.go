@@ -48,16 +48,16 @@ func (c *Cluster) ServeRedis(id string) *Front {
 	s := c.Nodes[id]
 	l := newSimFront()
 	l.ClusterPorts = []*Front{newSimFront()}
-	s.Node.Roster().Refresh()
+	s.Node.Front().Roster().Refresh()
 	var more []net.Listener
-	for range len(s.Node.Roster().View().Members[id].Ports) - 1 {
+	for range len(s.Node.Front().Roster().View().Members[id].Ports) - 1 {
 		port := newSimFront()
 		l.ClusterPorts = append(l.ClusterPorts, port)
 		more = append(more, port)
 	}
 	cfg := resp.ServerConfig{
 		Listener: l, ClusterListener: l.ClusterPorts[0], MoreClusterListeners: &more,
-		Cluster: s.Caller, Node: s.Node, Replicas: s.Node.Replicas(), Logger: slog.New(slog.DiscardHandler),
+		Cluster: s.Caller, Node: s.Node.Front(), Replicas: s.Node.Replicas(), Logger: slog.New(slog.DiscardHandler),
 	}
 	if c.TuneFront != nil {
 		c.TuneFront(s.Node, &cfg)

@@ -48,7 +48,7 @@ func (c *Cluster) isWhole() bool {
 	}
 	for _, s := range c.Nodes {
 		node := s.Running()
-		if node == nil || node.MapEpoch() != m.Epoch || node.Starting() != nil || slices.ContainsFunc(node.Status().Replicas, unfit) {
+		if node == nil || node.Front().MapEpoch() != m.Epoch || node.Starting() != nil || slices.ContainsFunc(node.Status().Replicas, unfit) {
 			return false
 		}
 	}

@@ -14,7 +14,7 @@ const (
 	backlogTime = time.Second
 )
 
-// Roles is a node. shard.Node documents the method.
+// Roles is a node. shard.Front documents the method.
 type Roles interface {
 	Deposed(group uint64) (replaced time.Time, pending bool)
 }

@@ -49,7 +49,7 @@ func serveFront(t *testing.T, node *testNode, cfg Config) *front {
 		cfg.Cluster = within(t, node)
 	}
 	if cfg.Ready == nil {
-		cfg.Ready = node.Ready
+		cfg.Ready = node.Shard.Ready
 	}
 	server, err := NewServer(cfg)
 	if err != nil {

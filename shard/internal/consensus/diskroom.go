@@ -1,11 +1,6 @@
 package consensus
 
-import (
-	"math"
-	"sync/atomic"
-
-	"github.com/ringraft/ringraft/shard/storage"
-)
+import "sync/atomic"
 
 // Only a snapshot shortens a log, and it needs room beside the old one. So a node must take it before its logs have filled that room.
 // The disk is short when just the largest snapshot and the entries during it still fit. From then on, replicas take each snapshot that
@@ -41,14 +36,6 @@ type diskRoom struct {
 	spares spareSegments
 }
 
-// room is without limit for a store that has no disk.
-func (h *Host) room() storage.Room {
-	if disk, measured := h.cfg.Store.(interface{ Room() storage.Room }); measured {
-		return disk.Room()
-	}
-	return storage.Room{Writes: math.MaxInt64, Deletes: math.MaxInt64, Snapshots: math.MaxInt64}
-}
-
 func (h *Host) checkDisk(open []*Replica) {
 	var largest, states int64
 	for _, r := range open {
@@ -58,14 +45,11 @@ func (h *Host) checkDisk(open []*Replica) {
 	}
 	growth := h.snapshots.logs.perSecond()
 	needed := largest + largest/2 + diskMargin + marginSeconds*growth
-	left := h.room().Writes
+	left := h.cfg.Store.Room().Writes
 	h.disk.largest.Store(largest)
 	h.disk.short.Store(left < needed)
 	h.disk.full.Store(left < 0)
-	disk, reuses := h.cfg.Store.(reusingStore)
-	if !reuses {
-		return
-	}
+	disk := h.cfg.Store
 	surplus := left - needed - states - min(disk.DiskSize()/archiveShare, archiveMargin)
 	h.disk.tight.Store(surplus < 0)
 	disk.KeepSpare(min(surplus, h.disk.spares.useful(states, growth)))
@@ -100,7 +84,7 @@ func (c *compactor) snapshotFits() bool {
 	if c.saved.Load() == nil && !c.failed.Load() {
 		size /= 2 // as with small records; one try costs less than a log that is never shortened
 	}
-	lacking := size - c.host.room().Snapshots
+	lacking := size - c.host.cfg.Store.Room().Snapshots
 	if lacking > 0 && !c.warned && !c.host.Snapshotting() {
 		c.warned = true
 		c.log.Warn(noRoomForSnapshot, "bytes", lacking)

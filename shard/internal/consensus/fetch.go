@@ -180,7 +180,7 @@ func (f *fetcher) isSeed() bool {
 
 // fits prevents a fetch that would fill the disk, and then fail. It warns once.
 func (f *fetcher) fits(s StoredSnapshot) bool {
-	lacking := s.Size - f.host.room().Snapshots
+	lacking := s.Size - f.host.cfg.Store.Room().Snapshots
 	if lacking > 0 && !f.warned {
 		f.log.Warn(noRoomForSnapshot, "bytes", lacking)
 	}

@@ -113,6 +113,11 @@ type Store interface {
 	OpenReplica(group, generation uint64) (*storage.Replica, error)
 	Born(group, generation uint64) bool
 	MarkBorn(group, generation uint64) error
+	// These tell and use the room on the disk. storage.Dir documents them.
+	Room() storage.Room
+	DiskSize() int64
+	MaxBytes() int64
+	KeepSpare(bytes int64)
 }
 
 // NewHost returns a host without replicas.
@@ -131,7 +136,7 @@ func NewHost(cfg HostConfig) *Host {
 // Start connects the host to other nodes, and starts its work.
 func (h *Host) Start(network Network) {
 	h.network = network
-	h.disk.bounded = hasBoundedFiles(h.cfg.Store)
+	h.disk.bounded = h.cfg.Store.MaxBytes() > 0
 	h.patience.tick() // so that the next tick finds a pause before it
 	h.work.Start(h.beat)
 	h.work.Start(h.checkTimeouts)

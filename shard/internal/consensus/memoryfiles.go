@@ -16,14 +16,6 @@ const (
 	filesPause    = 2 * time.Millisecond
 )
 
-// boundedStore is a store whose files may count as memory, see storage.Config.MaxBytes.
-type boundedStore interface{ MaxBytes() int64 }
-
-func hasBoundedFiles(s Store) bool {
-	store, may := s.(boundedStore)
-	return may && store.MaxBytes() > 0
-}
-
 // awaitRoomForFiles returns when an entry of so many bytes leaves room for the next snapshot, or if waiting would not help.
 func (h *Host) awaitRoomForFiles(ctx context.Context, entry int) {
 	if !h.disk.bounded || h.leavesRoomForSnapshot(entry) {
@@ -42,14 +34,14 @@ func (h *Host) awaitRoomForFiles(ctx context.Context, entry int) {
 
 func (h *Host) leavesRoomForSnapshot(entry int) bool {
 	unwritten := h.disk.largest.Load() - h.snapshots.written.Load()
-	return h.room().Writes >= max(unwritten, 0)+int64(entry)
+	return h.cfg.Store.Room().Writes >= max(unwritten, 0)+int64(entry)
 }
 
 // compactForRoom starts the snapshots that free space. It reports whether any is under way.
 func (h *Host) compactForRoom() (compacts bool) {
 	for _, r := range h.replicas.all() {
 		c := r.compactor
-		if c.snapshotFreesDisk() && !c.failed.Load() && c.replica.CaughtUp() && c.nextSnapshotBytes() <= h.room().Snapshots {
+		if c.snapshotFreesDisk() && !c.failed.Load() && c.replica.CaughtUp() && c.nextSnapshotBytes() <= h.cfg.Store.Room().Snapshots {
 			c.request()
 		}
 		compacts = compacts || c.running.Load()

@@ -11,12 +11,6 @@ const (
 	quietTime   = 30 * time.Second
 )
 
-// reusingStore is a store whose log can keep freed segments, see storage.Dir.
-type reusingStore interface {
-	KeepSpare(bytes int64)
-	DiskSize() int64
-}
-
 // spareSegments decides how many of them are worth keeping. Only the host's beat uses it.
 type spareSegments struct {
 	busy time.Time // when the log last grew fast

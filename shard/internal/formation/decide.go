@@ -68,7 +68,7 @@ func Decide(f Facts) Decision {
 }
 
 func (f Facts) decideDamaged(damage error) Decision {
-	if !f.Disk.Repairable || len(f.Answers) == 0 {
+	if len(f.Answers) == 0 {
 		return exit(damage)
 	}
 	d := f.decideJoin(true)

@@ -66,7 +66,7 @@ func memberDisk(node, name string, h history) Disk {
 		id.Members = all
 		id.Joined = 3
 	}
-	return Disk{Identity: id, Map: m, Repairable: true, HasMeta: true, MetaRan: true, DataRan: true}
+	return Disk{Identity: id, Map: m, HasMeta: true, MetaRan: true, DataRan: true}
 }
 
 func (s situation) address(i int) string {

@@ -50,7 +50,7 @@ const (
 	leaderTimeout = 2 * time.Second
 )
 
-// Forward implements shard.Node.Forward.
+// Forward implements shard.Front.Forward.
 func (f *Forwarder) Forward(ctx context.Context, node string, req op.Request) op.Result {
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout(req))
@@ -82,7 +82,7 @@ func RequestsIn(o op.Op) int64 {
 	return 1
 }
 
-// WhileLeading implements shard.Node.WhileLeading.
+// WhileLeading implements shard.Front.WhileLeading.
 func (f *Forwarder) WhileLeading(ctx context.Context, node string, group uint64, until time.Time) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	late := time.AfterFunc(time.Until(until), func() {

@@ -49,15 +49,6 @@ func (o *openingStates) memoryHeld() (bytes int64) {
 	return bytes
 }
 
-// MemoryHeld returns how many bytes are reserved for the records of all replicas, with those that are being opened.
-func (mg *Manager) MemoryHeld() int64 {
-	bytes := mg.opening.memoryHeld()
-	for _, r := range mg.Table.All() {
-		bytes += r.Group.FSM.MemoryHeld()
-	}
-	return bytes
-}
-
 // Only the first replicas of a cluster begin to vote with an empty log. A lost one must not pass for a new one. So their folders are
 // created before the map that names them is saved. Store.Form does the same for the meta group. See docs/decisions/0109-rejoin.md.
 

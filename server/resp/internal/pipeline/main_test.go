@@ -64,11 +64,11 @@ func newRig(t *testing.T) *rig {
 		return make([]pubsub.Answer, len(messages))
 	}
 	r.front = NewFront(Config{
-		Cluster: cluster, Node: r, Leader: r, Replicas: r.Replicas(), Catalog: newTestCatalog(), Stats: new(stats.Counters), MaxReply: 64 << 20,
+		Cluster: cluster, Node: r, Leader: r, Replicas: r.Shard.Replicas(), Catalog: newTestCatalog(), Stats: new(stats.Counters), MaxReply: 64 << 20,
 		Limiter: NewLimiter(slog.Default(), time.Minute, time.Minute), Queues: waiting.New(ctx, r, nil, cluster),
 		Deliveries: delivery.NewTracker(ctx, r, cluster), Publish: publish,
 		Executor: exec.New(ctx, exec.Config{
-			Cluster: cluster, Replicas: r.Replicas(), Clock: r.Now, Timeout: 5 * time.Second,
+			Cluster: cluster, Replicas: r.Shard.Replicas(), Clock: r.Now, Timeout: 5 * time.Second,
 			Publish: func(context.Context, []exec.Message) { r.note("publish") },
 		}),
 	})

@@ -31,7 +31,7 @@ type Node interface {
 	Now() int64
 }
 
-// Leader gives access to the commits of the groups that this node leads. shard.Node documents the methods.
+// Leader gives access to the commits of the groups that this node leads. shard.Front documents the methods.
 type Leader interface {
 	Leads(group uint64) bool
 	BeforeCommit(write func())

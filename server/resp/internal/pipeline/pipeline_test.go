@@ -115,7 +115,7 @@ func TestAReservedKeyDelaysNoOtherConnection(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		const lease = 2 * time.Second
-		index, _ := r.Replicas().Reserve(ctx, r.GroupOf("{t}"), r.Replicas().NewReservation(), [][]byte{[]byte("{t}busy")}, lease)
+		index, _ := r.Shard.Replicas().Reserve(ctx, r.GroupOf("{t}"), r.Shard.Replicas().NewReservation(), [][]byte{[]byte("{t}busy")}, lease)
 		if index == 0 {
 			t.Fatal("the key was not reserved")
 		}

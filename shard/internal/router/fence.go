@@ -1,4 +1,4 @@
-package shard
+package router
 
 import (
 	"context"
@@ -12,11 +12,11 @@ const maxFenceChecks = 1024
 
 // checkFence serves a fenced write whose sender is not trusted to have looked at the lock. The node looks itself. Otherwise the
 // sender could have an invented token admitted, and keep the real holder out. See docs/decisions/0044-fencing.md.
-func (n *Node) checkFence(req op.Request, fenced op.Fenced, reply op.Replier) {
-	started := n.fenceChecks.Start(func() {
-		ctx, cancel := context.WithTimeout(n.ctx, consensus.ReadTimeout)
+func (rt *Router) checkFence(req op.Request, fenced op.Fenced, reply op.Replier) {
+	started := rt.fenceChecks.Start(func() {
+		ctx, cancel := context.WithTimeout(rt.cfg.Context, consensus.ReadTimeout)
 		defer cancel()
-		switch err := n.do(ctx, op.Held{Name: fenced.Name, Token: fenced.Token}, nil).Err; {
+		switch err := rt.cfg.Do(ctx, op.Held{Name: fenced.Name, Token: fenced.Token}, nil).Err; {
 		case err.Is(op.ErrFenced): // the group still answers: the request may repeat one that it has applied
 			fenced.Since = 0
 			req.Op = fenced
@@ -26,7 +26,7 @@ func (n *Node) checkFence(req op.Request, fenced op.Fenced, reply op.Replier) {
 			return
 		}
 		req.Untrusted = false
-		n.Serve(req, reply)
+		rt.Serve(req, reply)
 	})
 	if !started {
 		reply.Reply(op.Fail(op.Unavailable("%d locks are being checked, the limit, or the node is stopping", maxFenceChecks)))

@@ -1,8 +1,9 @@
-package shard
+package hosting
 
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/memory/claim"
@@ -15,13 +16,38 @@ import (
 // This file tells a node what its replicas hold, for decisions on memory. A replica may show the past, so it catches up before anything
 // is evicted or refused because of its state. See docs/decisions/0096-memory-of-nodes.md.
 
+// Records measures the records of all replicas on a node. Any goroutine may use it.
+type Records struct {
+	manager *Manager
+	table   *Table
+}
+
+// NewRecords returns the measure of a manager's replicas.
+func NewRecords(mg *Manager) *Records { return &Records{manager: mg, table: mg.Table} }
+
+// MemoryHeld returns how many bytes are reserved for the records of all replicas, with those that are being opened.
+func (rs *Records) MemoryHeld() int64 {
+	bytes := rs.manager.opening.memoryHeld()
+	for _, r := range rs.table.All() {
+		bytes += r.Group.FSM.MemoryHeld()
+	}
+	return bytes
+}
+
+// CountRecords adds 1 to count whenever one of the node's present replicas touches a record. It is for tests.
+func (rs *Records) CountRecords(count *atomic.Int64) {
+	for _, r := range rs.table.All() {
+		r.Group.FSM.CountRecords(count)
+	}
+}
+
 // RecordUse returns what the node's replicas have in memory.
-func (n *Node) RecordUse() sizing.RecordUse { return n.RecordUseOf(nil) }
+func (rs *Records) RecordUse() sizing.RecordUse { return rs.RecordUseOf(nil) }
 
 // RecordUseOf is RecordUse with the part of a key's rule. key may be nil.
-func (n *Node) RecordUseOf(key []byte) sizing.RecordUse {
-	use := sizing.RecordUse{Held: n.MemoryHeld()}
-	for _, r := range n.replicas.All() {
+func (rs *Records) RecordUseOf(key []byte) sizing.RecordUse {
+	use := sizing.RecordUse{Held: rs.MemoryHeld()}
+	for _, r := range rs.table.All() {
 		g := r.Group.FSM.Use()
 		g.Group = r.Group.ID
 		if len(key) > 0 {
@@ -33,10 +59,10 @@ func (n *Node) RecordUseOf(key []byte) sizing.RecordUse {
 }
 
 // CurrentRecordUse is RecordUseOf after the replicas have caught up. One that has not by the end of ctx has nothing pending or evictable.
-func (n *Node) CurrentRecordUse(ctx context.Context, key []byte) sizing.RecordUse {
+func (rs *Records) CurrentRecordUse(ctx context.Context, key []byte) sizing.RecordUse {
 	var current sync.Map
 	var replicas sync.WaitGroup
-	for _, r := range n.replicas.All() {
+	for _, r := range rs.table.All() {
 		replicas.Go(func() {
 			err := r.Reads.CatchUp(ctx)
 			if err == nil {
@@ -45,7 +71,7 @@ func (n *Node) CurrentRecordUse(ctx context.Context, key []byte) sizing.RecordUs
 		})
 	}
 	replicas.Wait()
-	use := n.RecordUseOf(key)
+	use := rs.RecordUseOf(key)
 	for i, g := range use.Groups {
 		if _, caughtUp := current.Load(g.Group); !caughtUp {
 			use.Groups[i] = sizing.GroupUse{Group: g.Group, Committed: g.Committed}
@@ -61,8 +87,8 @@ type quotaShare struct {
 }
 
 // CheckQuotas returns the error with which a quota will refuse some writes, or nil.
-func (n *Node) CheckQuotas(ctx context.Context, c claim.Claim) *op.Error {
-	m := n.cluster.Map()
+func (rs *Records) CheckQuotas(ctx context.Context, c claim.Claim) *op.Error {
+	m := rs.manager.Map()
 	if c.Uncertain {
 		return nil
 	}
@@ -75,8 +101,8 @@ func (n *Node) CheckQuotas(ctx context.Context, c claim.Claim) *op.Error {
 		}
 	}
 	for share := range keys {
-		err := n.checkQuota(ctx, m, share, keys[share], c)
-		if err != nil && n.conditionsHold(ctx, m, c.Conditions) {
+		err := rs.checkQuota(ctx, m, share, keys[share], c)
+		if err != nil && rs.conditionsHold(ctx, m, c.Conditions) {
 			return err
 		}
 	}
@@ -84,13 +110,13 @@ func (n *Node) CheckQuotas(ctx context.Context, c claim.Claim) *op.Error {
 }
 
 // conditionsHold is false if the node has no current replica of some key.
-func (n *Node) conditionsHold(ctx context.Context, m *placement.Map, conditions []claim.Condition) bool {
+func (rs *Records) conditionsHold(ctx context.Context, m *placement.Map, conditions []claim.Condition) bool {
 	states := map[uint64]*raftfsm.FSM{}
 	for _, condition := range conditions {
 		key := []byte(condition.Key)
 		group := m.GroupOf(m.SlotOf(key))
 		if states[group] == nil {
-			states[group] = n.currentState(ctx, group)
+			states[group] = rs.currentState(ctx, group)
 		}
 		if states[group] == nil || (states[group].SizeOf(key) > 0) != condition.Exists {
 			return false
@@ -100,14 +126,14 @@ func (n *Node) conditionsHold(ctx context.Context, m *placement.Map, conditions 
 }
 
 // checkQuota takes the quota for unused if the node has no current replica of the group.
-func (n *Node) checkQuota(ctx context.Context, m *placement.Map, share quotaShare, keys [][]byte, c claim.Claim) *op.Error {
-	fsm := n.currentState(ctx, share.group)
+func (rs *Records) checkQuota(ctx context.Context, m *placement.Map, share quotaShare, keys [][]byte, c claim.Claim) *op.Error {
+	fsm := rs.currentState(ctx, share.group)
 	var growth, kept int64
 	for _, key := range keys {
 		w := c.Writes[string(key)]
 		growth += w.Bytes
 		if w.CopyOf != nil {
-			growth += n.currentSize(ctx, m.GroupOf(m.SlotOf(w.CopyOf)), w.CopyOf)
+			growth += rs.currentSize(ctx, m.GroupOf(m.SlotOf(w.CopyOf)), w.CopyOf)
 		}
 		if w.Frees && fsm != nil {
 			growth -= fsm.SizeOf(key)
@@ -130,8 +156,8 @@ func (n *Node) checkQuota(ctx context.Context, m *placement.Map, share quotaShar
 }
 
 // currentState returns nil unless the node has a replica of the group in memory, and that catches up.
-func (n *Node) currentState(ctx context.Context, group uint64) *raftfsm.FSM {
-	r := n.replicas.Serving(group)
+func (rs *Records) currentState(ctx context.Context, group uint64) *raftfsm.FSM {
+	r := rs.table.Serving(group)
 	if r == nil {
 		return nil
 	}
@@ -141,8 +167,8 @@ func (n *Node) currentState(ctx context.Context, group uint64) *raftfsm.FSM {
 	return r.Group.FSM
 }
 
-func (n *Node) currentSize(ctx context.Context, group uint64, key []byte) int64 {
-	fsm := n.currentState(ctx, group)
+func (rs *Records) currentSize(ctx context.Context, group uint64, key []byte) int64 {
+	fsm := rs.currentState(ctx, group)
 	if fsm == nil {
 		return 0
 	}

@@ -1,4 +1,4 @@
-package shard
+package router
 
 import (
 	"context"
@@ -7,7 +7,9 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/forward"
 	"github.com/ringraft/ringraft/shard/internal/group"
+	"github.com/ringraft/ringraft/shard/internal/hosting"
 	"github.com/ringraft/ringraft/shard/internal/reads"
 	"github.com/ringraft/ringraft/shard/internal/txn"
 	"github.com/ringraft/ringraft/shard/internal/writes"
@@ -17,16 +19,16 @@ import (
 
 // coordinate runs a transaction over several groups. If the executor of another node has computed it, that node's replicas learn of the
 // commit together with the answer: its next run reads them.
-func (n *Node) coordinate(m *placement.Map, o op.Txn, client origin.Origin) op.Result {
-	res := n.coordinator.Run(m, o, client)
+func (rt *Router) coordinate(m *placement.Map, o op.Txn, client origin.Origin) op.Result {
+	res := rt.cfg.Coordinator.Run(m, o, client)
 	number := op.ReservationOf(o.Compares)
-	if number == 0 || txn.IsNumberOf(n.cfg.ID, number) {
+	if number == 0 || txn.IsNumberOf(rt.cfg.Self, number) {
 		return res
 	}
 	var written []op.GroupIndex
 	_ = op.DecodeDetail(res.Detail, &written) // none after an abort
 	for _, at := range written {
-		g := n.replicas.Group(at.Group)
+		g := rt.cfg.Replicas.Group(at.Group)
 		for _, node := range m.Nodes {
 			if g != nil && txn.IsNumberOf(node.ID, number) {
 				g.Raft.Announce(node.ID)
@@ -36,7 +38,16 @@ func (n *Node) coordinate(m *placement.Map, o op.Txn, client origin.Origin) op.R
 	return res
 }
 
-// localFollowers is txn.Followers.
+// Followers returns the coordinator's access to the followers on a node.
+func Followers(replicas *hosting.Table, forwarder *forward.Forwarder) txn.Followers {
+	return localFollowers{reads: replicas.Reads, group: replicas.Group, forward: forwarder.Forward}
+}
+
+// LocalLeaders returns the coordinator's access to the leaders on a node.
+func LocalLeaders(replicas *hosting.Table, flusher *batch.Flusher) txn.LocalLeaders {
+	return localLeaders{writer: replicas.Writer, flusher: flusher}
+}
+
 type localFollowers struct {
 	group   func(id uint64) *group.Group
 	reads   func(id uint64) *reads.Replica
@@ -84,7 +95,6 @@ func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared 
 	return g.FSM.Shown(), finished
 }
 
-// localLeaders is txn.LocalLeaders.
 type localLeaders struct {
 	writer  func(id uint64) *writes.Writer
 	flusher *batch.Flusher
