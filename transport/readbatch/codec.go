@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 )
 
 // Nodes of different releases share this format. A number is a uvarint. A frame is a length of four bytes, and that many bytes.
@@ -74,69 +75,45 @@ func appendResult(b []byte, res *op.Result, s op.Stability) []byte {
 	return b
 }
 
-// decoder reads a message, whose memory its results share. After a failure, it returns zeros.
-type decoder struct {
-	rest   []byte
-	failed bool
-}
+// decoder reads a message, whose memory its results share.
+type decoder struct{ fields.Reader }
 
-func (d *decoder) more() bool { return len(d.rest) > 0 }
+func decoderOf(message []byte) decoder { return decoder{fields.Reader{B: message}} }
 
-func (d *decoder) fail() { *d = decoder{failed: true} }
-
-func (d *decoder) number() uint64 {
-	n, size := binary.Uvarint(d.rest)
-	if size <= 0 {
-		d.fail()
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-func (d *decoder) frame() []byte {
-	if len(d.rest) < lengthSize || uint64(binary.BigEndian.Uint32(d.rest)) > uint64(len(d.rest)-lengthSize) {
-		d.fail()
-		return nil
-	}
-	end := lengthSize + int(binary.BigEndian.Uint32(d.rest))
-	content := d.rest[lengthSize:end:end]
-	d.rest = d.rest[end:]
-	return content
-}
+func (d *decoder) more() bool { return len(d.B) > 0 }
 
 // lookup reads a key of a question.
 func (d *decoder) lookup(l *op.Lookup) flags {
-	f := flags(d.number())
-	l.Key = d.frame()
+	f := flags(d.Uint())
+	l.Key = d.Frame()
 	l.Stat = f&stat != 0
 	l.NoTouch = f&noTouch != 0
 	l.Fresh = f&fresh != 0
 	valid := true
 	if f&withOp != 0 {
-		o, err := op.Decode(d.frame())
+		o, err := op.Decode(d.Frame())
 		l.Read, valid = o.(op.Read)
 		valid = valid && err == nil
 	}
 	if !valid || len(l.Key) == 0 || len(l.Key) > op.MaxKey {
-		d.fail()
+		d.Fail()
 	}
 	return f
 }
 
 // result reads a key of an answer.
 func (d *decoder) result(res *op.Result, s *op.Stability) Outcome {
-	if !d.more() && !d.failed {
+	if !d.more() && d.Err() == nil {
 		return Postponed
 	}
-	content := decoder{rest: d.frame()}
-	s.First = content.number()
-	s.Last = content.number()
-	if content.failed {
+	content := fields.Reader{B: d.Frame()}
+	s.First = content.Uint()
+	s.Last = content.Uint()
+	if content.Err() != nil {
 		return Declined
 	}
 	var err error
-	*res, err = op.DecodeResult(content.rest)
+	*res, err = op.DecodeResult(content.B)
 	if err != nil {
 		return Declined
 	}

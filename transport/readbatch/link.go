@@ -64,8 +64,8 @@ func (l *link) call(ctx context.Context, waiting []*section) (answered int) {
 	if err != nil {
 		return 0
 	}
-	for answers := (decoder{rest: reply}); answers.more() && answered < sent; answered++ {
-		answer := answers.frame()
+	for answers := decoderOf(reply); answers.more() && answered < sent; answered++ {
+		answer := answers.Frame()
 		waiting[answered].end(answer, len(answer) == 0)
 	}
 	return answered

@@ -287,15 +287,15 @@ func FuzzCalls(f *testing.F) {
 	f.Add(appendFrame(nil, appendLookup(newQuestion(1), beginsCommand|withOp, key, op.Stat{Key: key})))
 	f.Add(appendResult(nil, &op.Result{Found: true, Value: key}, op.Stability{First: 1, Last: 2}))
 	f.Fuzz(func(t *testing.T, message []byte) {
-		for answer := (decoder{rest: message}); answer.more(); {
+		for answer := decoderOf(message); answer.more(); {
 			answer.result(new(op.Result), new(op.Stability))
 		}
 		reply, _ := w.clients[1].Serve(t.Context(), message)
-		answers := decoder{rest: reply}
+		answers := decoderOf(reply)
 		for answers.more() {
-			answers.frame()
+			answers.Frame()
 		}
-		if answers.failed {
+		if answers.Err() != nil {
 			t.Errorf("the reply %q ends within a frame", reply)
 		}
 	})

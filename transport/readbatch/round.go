@@ -130,7 +130,10 @@ func (b *Batch) questionFor(l *link) (question []byte, commands int) {
 
 func (b *Batch) accept(s *section) {
 	b.bytes += len(s.answer)
-	answer := decoder{rest: s.answer, failed: s.failed}
+	answer := decoderOf(s.answer)
+	if s.failed {
+		answer.Fail()
+	}
 	b.eachAsked(s.link, func(c *command, r *Read) {
 		if b.validating {
 			c.outcome = max(c.outcome, r.validate(c, &answer))

@@ -28,9 +28,9 @@ var errMalformed = errors.New("the batch of reads is malformed")
 func (c *Client) Serve(ctx context.Context, call []byte) ([]byte, error) {
 	r := c.responders.Get().(*responder)
 	defer c.release(r)
-	for questions := (decoder{rest: call}); questions.more() && len(r.out) < answerBytes; {
+	for questions := decoderOf(call); questions.more() && len(r.out) < answerBytes; {
 		known := len(r.groups)
-		if err := r.decode(c.cfg.Map(), questions.frame()); err != nil {
+		if err := r.decode(c.cfg.Map(), questions.Frame()); err != nil {
 			return nil, err
 		}
 		if len(r.groups) > known {
@@ -93,13 +93,13 @@ func (r *responder) decode(m *placement.Map, question []byte) error {
 	r.asked = reuse.Empty(r.asked)
 	r.flags = reuse.Empty(r.flags)
 	r.next = 0
-	d := decoder{rest: question}
-	epoch := d.number()
+	d := decoderOf(question)
+	epoch := d.Uint()
 	for d.more() && len(r.asked) < maxKeys && m.Epoch > 0 {
 		r.asked = append(r.asked, op.Lookup{Epoch: epoch, Reader: r})
 		l := &r.asked[len(r.asked)-1]
 		f := d.lookup(l)
-		if d.failed || l.Read != nil && op.Check(l.Read, m.Limits()) != nil {
+		if d.Err() != nil || l.Read != nil && op.Check(l.Read, m.Limits()) != nil {
 			return errMalformed
 		}
 		r.flags = append(r.flags, f)
@@ -111,7 +111,7 @@ func (r *responder) decode(m *placement.Map, question []byte) error {
 			r.groups = append(r.groups, group)
 		}
 	}
-	if d.failed || d.more() {
+	if d.Err() != nil || d.more() {
 		return errMalformed
 	}
 	return nil

@@ -95,6 +95,17 @@ func (r *Reader) Bytes() []byte {
 	return r.take(int(n))
 }
 
+// Frame reads a byte string whose length has four bytes, the highest first. The result is as for Bytes.
+func (r *Reader) Frame() []byte {
+	if len(r.B) < 4 || uint64(binary.BigEndian.Uint32(r.B)) > uint64(len(r.B)-4) {
+		r.Fail()
+		return nil
+	}
+	n := int(binary.BigEndian.Uint32(r.B))
+	r.B = r.B[4:]
+	return r.take(n)
+}
+
 // Rest reads all that is left, as Bytes does.
 func (r *Reader) Rest() []byte { return r.take(len(r.B)) }
 
