@@ -87,16 +87,14 @@ type clusterFlag struct {
 // settingFlag is the flag of a setting. fills reports whether the flag applies without an edit.
 func settingFlag(change op.SetConfig, given, edited bool, since uint64, fills func(placement.Map) bool) clusterFlag {
 	return clusterFlag{change.Name, given, edited, func(c replaced.Cluster) (op.Op, string) {
-		next, err := c.Map.WithSetting(change.Name, change.Value)
+		verdict, err := c.Decide(replaced.Wish{SetConfig: change, Edited: edited, Since: since, Fills: fills(c.Map)})
 		switch {
-		case err != nil: // the value was checked, so the feature level is too low
+		case err != nil:
 			return nil, err.Error()
-		case next.Epoch == c.Map.Epoch:
+		case verdict == replaced.Due:
+			return change, ""
+		case verdict == replaced.Granted:
 			return nil, ""
-		case edited && !c.OutdatesSetting(change, since):
-			return change, ""
-		case fills(c.Map) && !c.ChangedAfter(replaced.Name{Setting: change.Name}, 0):
-			return change, ""
 		}
 		return nil, "the cluster keeps its own setting; change that with ringraft cluster config set"
 	}}
@@ -127,8 +125,7 @@ func (n *Node) redisFlags(last clusterFlags, isNew bool) []clusterFlag {
 		self, known := m.Node(c.ID)
 		return isNew && known && self.Joined == 0
 	}
-	var memory op.SetConfig
-	memory.Name, memory.Value, _ = n.shard.Map().MaxMemoryChange(c.MaxMemory)
+	memory := op.SetConfig{Name: "maxmemory", Value: placement.FormatSize(c.MaxMemory)}
 	policy := op.SetConfig{Name: "maxmemory-policy", Value: c.MaxMemoryPolicy}
 	databases := op.SetConfig{Name: "databases", Value: strconv.Itoa(c.Databases)}
 	return []clusterFlag{
@@ -147,8 +144,8 @@ func (n *Node) redisFlags(last clusterFlags, isNew bool) []clusterFlag {
 	}
 }
 
-// compressFlag also turns the setting off, when the flag is removed. It fills the setting of any cluster, since the feature level may have
-// been too low at the node's last start.
+// compressFlag also turns the setting off, when the flag is removed. It fills the setting of any cluster, since an earlier release may
+// have ignored the flag.
 func (n *Node) compressFlag(last clusterFlags) clusterFlag {
 	change := op.SetConfig{Name: placement.CompressSetting, Value: "off"}
 	if n.cfg.Compress {

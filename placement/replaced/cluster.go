@@ -26,16 +26,43 @@ func (c Configure) Latest(ctx context.Context) (Cluster, error) {
 	return c(ctx, func(Cluster) op.Op { return nil })
 }
 
-// OutdatesSetting reports whether a change would bring back a replaced value.
-func (c Cluster) OutdatesSetting(change op.SetConfig, since uint64) bool {
-	next, err := c.Map.WithSetting(change.Name, change.Value)
-	if err != nil {
-		return false // the change itself reports that
+// Wish is the value that a flag or a directive has for a setting, at a start of its node.
+type Wish struct {
+	op.SetConfig
+	Edited bool   // it differs from the node's last start
+	Since  uint64 // see Cluster
+	Fills  bool   // it also applies without an edit, unless somebody has changed the setting
+}
+
+// Verdict is what becomes of a [Wish].
+type Verdict int
+
+const (
+	Granted    Verdict = iota // the cluster has the value
+	Due                       // the cluster should get it
+	Overridden                // the cluster keeps its own value
+)
+
+// Decide is the one rule for all flags and directives of settings. The error says why the cluster would refuse the value.
+func (c Cluster) Decide(w Wish) (Verdict, error) {
+	next, err := c.Map.WithSetting(w.Name, w.Value)
+	switch {
+	case err != nil:
+		return Overridden, err
+	case next.Epoch == c.Map.Epoch:
+		return Granted, nil
+	case w.Edited && !c.outdates(w, next), w.Fills && !c.ChangedAfter(Name{Setting: w.Name}, 0):
+		return Due, nil
 	}
+	return Overridden, nil
+}
+
+// outdates reports whether the map with a wish brings back a replaced value.
+func (c Cluster) outdates(w Wish, next placement.Map) bool {
 	present := flagSettings(c.Map)
 	for i, wanted := range flagSettings(next) {
-		if wanted.name == change.Name && wanted != present[i] {
-			return c.had(Name{Setting: change.Name}, wanted.digest(), since)
+		if wanted.name == w.Name && wanted != present[i] {
+			return c.had(Name{Setting: w.Name}, wanted.digest(), w.Since)
 		}
 	}
 	return false

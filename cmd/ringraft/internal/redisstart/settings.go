@@ -149,16 +149,17 @@ func (s *settingSync) setAll(ctx context.Context, node startup.Node, settings ma
 
 // changeOf returns nil if the cluster has the wanted value, or a newer one.
 func (s *settingSync) changeOf(c replaced.Cluster, wanted op.SetConfig) op.Op {
-	next, err := c.Map.Settings.Set(wanted.Name, wanted.Value)
-	outdated := c.OutdatesSetting(wanted, s.state.SettingsSince)
-	if s.state.New { // other founders may be serving clients already
-		outdated = !s.alone && c.ChangedAfter(replaced.Name{Setting: wanted.Name}, 0)
+	wish := replaced.Wish{SetConfig: wanted, Edited: true, Since: s.state.SettingsSince}
+	switch {
+	case s.state.New && s.alone: // all changes so far are this node's
+		wish.Since = c.Last()
+	case s.state.New: // other founders may be serving clients already
+		wish = replaced.Wish{SetConfig: wanted, Fills: true}
 	}
-	if outdated || err == nil && next == c.Map.Settings {
+	next, _ := c.Map.Settings.Set(wanted.Name, wanted.Value) // Decide has the same error
+	verdict, err := c.Decide(wish)
+	if err == nil && (verdict != replaced.Due || next == c.Map.Settings) { // Redis's default must not count as a chosen policy
 		return nil
 	}
-	if wanted.Name == "maxmemory" {
-		wanted.Name, wanted.Value, _ = c.Map.MaxMemoryChange(next.MaxMemory)
-	}
-	return wanted
+	return wanted // after an error, the cluster refuses it
 }

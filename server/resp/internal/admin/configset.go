@@ -123,7 +123,7 @@ func (s *Server) setOwn(name string, setting ownSetting, value []byte) error {
 }
 
 func (c *Client) setInCluster(ctx context.Context, name, value string) error {
-	change, err := clusterChange(c.Server.Cluster.Map(), name, value)
+	change, err := clusterChange(name, value)
 	if err != nil {
 		return errConfigValue(name, err.Error())
 	}
@@ -147,11 +147,10 @@ func configRewrite(c *Client, _ command.Request, r *wire.Reply) error {
 }
 
 // clusterChange returns the operation that changes a setting of the cluster. maxmemory has the units of Redis.
-func clusterChange(m *placement.Map, name, value string) (op.SetConfig, error) {
+func clusterChange(name, value string) (op.SetConfig, error) {
 	if name != "maxmemory" {
 		return op.SetConfig{Name: name, Value: value}, nil
 	}
 	capacity, err := placement.ParseCapacity(value)
-	name, value, _ = m.MaxMemoryChange(capacity)
-	return op.SetConfig{Name: name, Value: value}, err
+	return op.SetConfig{Name: name, Value: placement.FormatSize(capacity)}, err
 }
