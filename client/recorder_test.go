@@ -63,6 +63,7 @@ func (r *recorder) DoUntil(ctx context.Context, _ time.Time, req *op.Request) (o
 }
 
 func (r *recorder) Pending() int          { return 0 }
+func (r *recorder) Joinable() bool        { return false }
 func (r *recorder) Awaited() int          { return 0 }
 func (r *recorder) Done() <-chan struct{} { return r.closed }
 

@@ -106,3 +106,11 @@ func TestWatchesLeaveANodeToOthers(t *testing.T) {
 		})
 	}
 }
+
+func (n *busyNode) WallTime() time.Time                     { return time.Now() }
+func (n *busyNode) Reachable(string) bool                   { return true }
+func (n *busyNode) Leader(uint16) (string, context.Context) { return "", context.Background() }
+
+func (n *busyNode) WhileLeading(ctx context.Context, _ string, _ uint64, until time.Time) (context.Context, context.CancelFunc) {
+	return context.WithDeadline(ctx, until)
+}

@@ -169,10 +169,10 @@ func (s *Server) Usage(yield func(operation string, counts *usage.Counts) bool) 
 // Clients returns the number of open connections.
 func (s *Server) Clients() int { return len(s.Open()) }
 
-// slotHashOf returns the hash of a [Handler].
-func slotHashOf(handler any) (hash op.Hash, known bool) {
+// slotHashOf returns the method SlotHash of a [Handler], or its default.
+func slotHashOf(handler op.Looker) func() (hash op.Hash, known bool) {
 	if hashed, ok := handler.(interface{ SlotHash() (op.Hash, bool) }); ok {
-		return hashed.SlotHash()
+		return hashed.SlotHash
 	}
-	return op.XXHash, true
+	return func() (op.Hash, bool) { return op.XXHash, true }
 }

@@ -74,3 +74,6 @@ func (n *Near) missAll() {
 		n.groups[id] = next
 	}
 }
+
+// Flushed leaves a flush to Miss.
+func (nearListener) Flushed(uint64, []int) bool { return false }

@@ -18,8 +18,9 @@ import (
 type Conn interface {
 	Do(ctx context.Context, req *op.Request) (op.Result, error)
 	DoUntil(ctx context.Context, until time.Time, req *op.Request) (op.Result, error)
-	Pending() int // requests without an answer, even if their callers have given up
-	Awaited() int // those whose callers still wait
+	Pending() int   // requests without an answer, even if their callers have given up
+	Awaited() int   // those whose callers still wait
+	Joinable() bool // it is about to write, so a further request costs no system call
 	Done() <-chan struct{}
 	Close() error
 }

@@ -147,3 +147,11 @@ func BenchmarkStart(b *testing.B) {
 type discard struct{}
 
 func (discard) Reply(op.Result) {}
+
+func (f script) WallTime() time.Time                     { return time.Now() }
+func (f script) Reachable(string) bool                   { return true }
+func (f script) Leader(uint16) (string, context.Context) { return "", context.Background() }
+
+func (f script) WhileLeading(ctx context.Context, _ string, _ uint64, until time.Time) (context.Context, context.CancelFunc) {
+	return context.WithDeadline(ctx, until)
+}

@@ -73,7 +73,7 @@ func (p *pool) ask(ctx context.Context, until time.Time, a *call) (op.Result, er
 // are their largest cost on both sides.
 func (p *pool) joinable() Conn {
 	for _, c := range *p.live.Load() {
-		if writer, ok := c.(interface{ Joinable() bool }); ok && writer.Joinable() {
+		if c.Joinable() {
 			return c
 		}
 	}

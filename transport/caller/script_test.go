@@ -188,6 +188,8 @@ func (c *stageConn) Pending() int {
 // Awaited counts the same: a call that is given up leaves at once.
 func (c *stageConn) Awaited() int { return c.Pending() }
 
+func (c *stageConn) Joinable() bool { return false }
+
 func (c *stageConn) count(n int) {
 	c.mu.Lock()
 	c.pending += n

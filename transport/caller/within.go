@@ -56,10 +56,8 @@ type Host interface {
 	Starting() error
 	// Problem returns why a group takes no writes, or "" if the node knows of no reason.
 	Problem(group uint64) string
-}
-
-// guide is a Host that knows the leaders of all groups. shard.Front documents the methods.
-type guide interface {
+	// shard.Front documents the other methods.
+	WallTime() time.Time
 	Leader(slot uint16) (node string, reign context.Context)
 	Reachable(node string) bool
 	WhileLeading(ctx context.Context, node string, group uint64, until time.Time) (context.Context, context.CancelFunc)
@@ -70,30 +68,27 @@ func (c *Caller) Now() time.Time {
 	if c.inside == nil {
 		return time.Now()
 	}
-	if host, ok := c.inside.Host.(interface{ WallTime() time.Time }); ok {
-		return host.WallTime()
-	}
-	return time.Now()
+	return c.inside.WallTime()
 }
 
 // knownLeader returns the leader of the call's group, if the call should go there and the host knows it. Otherwise it returns nil.
 func (a *call) knownLeader() node {
 	in := a.caller.inside
 	wantsLeader := a.walk.byLeader || a.waits()
-	if in == nil || in.guide == nil || a.group == a.table.meta || !wantsLeader || spans(a.req.Op) {
+	if in == nil || a.group == a.table.meta || !wantsLeader || spans(a.req.Op) {
 		return nil
 	}
-	leader, _ := in.guide.Leader(a.table.groupSlots[a.group.id])
+	leader, _ := in.Leader(a.table.groupSlots[a.group.id])
 	return a.table.nodes[leader]
 }
 
 // leaderChanged returns a channel that is closed when this node learns of another leader, or nil.
 func (a *call) leaderChanged() <-chan struct{} {
 	in := a.caller.inside
-	if in == nil || in.guide == nil || a.group == a.table.meta || !a.walk.byLeader || spans(a.req.Op) {
+	if in == nil || a.group == a.table.meta || !a.walk.byLeader || spans(a.req.Op) {
 		return nil
 	}
-	_, reign := in.guide.Leader(a.table.groupSlots[a.group.id])
+	_, reign := in.Leader(a.table.groupSlots[a.group.id])
 	if reign.Err() != nil { // the replica is closed
 		return nil
 	}
@@ -106,7 +101,6 @@ func (a *call) waits() bool { return a.readOnly && op.PatienceOf(a.req.Op) > 0 }
 // inside reaches all nodes from within one of them.
 type inside struct {
 	Host
-	guide   guide // the same host, or nil
 	caller  *Caller
 	here    node
 	started tasks.Group // started calls that make further attempts
@@ -122,7 +116,6 @@ func Within(host Host, timeout time.Duration) *Caller {
 	})
 	c.over = op.Unavailable("%s is stopping", host.ID())
 	c.inside = &inside{Host: host, caller: c, started: tasks.Group{Max: maxStarted}, watches: rate.NewLimiter(watchRate, watchBurst)}
-	c.inside.guide, _ = host.(guide)
 	c.inside.here = &localNode{sibling{c.inside, host.ID()}}
 	c.network = c.inside
 	c.install(host.Map())
@@ -171,7 +164,7 @@ func (n sibling) name() string      { return n.id }
 func (n sibling) load() (int, bool) { return 0, !n.lost() }
 
 func (n sibling) lost() bool {
-	return n.host.guide != nil && n.id != n.host.ID() && !n.host.guide.Reachable(n.id)
+	return n.id != n.host.ID() && !n.host.Reachable(n.id)
 }
 
 // localNode is the host itself. It has time limits of its own.
@@ -280,15 +273,14 @@ type remoteNode struct{ sibling }
 
 // limit returns the context of an attempt. A read that waits starts again at each new leader, since the former one may be silent.
 func (n remoteNode) limit(ctx context.Context, until time.Time, a *call) (context.Context, context.CancelFunc) {
-	guide := n.host.guide
-	if guide != nil && !a.readOnly && until.Before(a.end) {
-		return guide.WhileLeading(ctx, n.id, a.group.id, until)
+	if !a.readOnly && until.Before(a.end) {
+		return n.host.WhileLeading(ctx, n.id, a.group.id, until)
 	}
 	ctx, cancel := context.WithDeadline(ctx, until)
-	if guide == nil || !a.waits() {
+	if !a.waits() {
 		return ctx, cancel
 	}
-	_, reign := guide.Leader(a.table.groupSlots[a.group.id])
+	_, reign := n.host.Leader(a.table.groupSlots[a.group.id])
 	stop := context.AfterFunc(reign, cancel)
 	return ctx, func() {
 		stop()

@@ -100,7 +100,7 @@ func (f *feed) Miss(uint64) {
 }
 
 // Flushed is called for a flush whose events come late.
-func (f *feed) Flushed(index uint64, databases []int) {
+func (f *feed) Flushed(index uint64, databases []int) bool {
 	x := f.table
 	x.mu.Lock()
 	if f.flushes == nil {
@@ -110,6 +110,7 @@ func (f *feed) Flushed(index uint64, databases []int) {
 		f.flushes[db] = index
 	}
 	x.tell(x.dropDatabasesLocked(databases))
+	return true
 }
 
 // coversLocked reports whether no change and no flush has come after a read.
