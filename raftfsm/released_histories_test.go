@@ -20,7 +20,7 @@ func historiesAt(level uint64) (all []history) {
 		}
 		w := &logWriter{Rand: rand.New(rand.NewPCG(level, uint64(policy))), level: level, policy: policy, now: 1_000_000}
 		write(w)
-		all = append(all, history{Name: fmt.Sprint(name, " under ", policy), Entries: w.entries})
+		all = append(all, history{Name: fmt.Sprint(name, " under ", policy), Entries: w.entries, Reads: w.reads})
 	}
 	for policy := range rule.NoEviction + 1 {
 		add("mixed writes", 1, policy, func(w *logWriter) { w.mixed(false) })
@@ -37,6 +37,14 @@ func historiesAt(level uint64) (all []history) {
 	add("few keys with a TTL", 1, rule.StringsLRU, (*logWriter).fewVolatileKeys)
 	add("scripts over the limit", op.Routine, rule.NoEviction, (*logWriter).scriptsOverLimit)
 	add("staged pieces", op.LargeTransactions, rule.StringsLRU, (*logWriter).stagedPieces)
+	for _, policy := range []rule.Policy{rule.AllKeysLFU, rule.NoEviction} {
+		add("load leases", 60, policy, beside((*logWriter).leases))
+		add("prefix locks", 60, policy, beside((*logWriter).prefixLocks))
+		add("watches and names", 60, policy, beside((*logWriter).watches))
+		add("media types", 60, policy, beside((*logWriter).mediaTypes))
+		add("dictionaries", 60, policy, beside((*logWriter).dictionaries))
+		add("locks and deliveries", 60, policy, beside((*logWriter).locksAndDeliveries))
+	}
 	return all
 }
 
@@ -47,6 +55,10 @@ type logWriter struct {
 	now     int64
 	touches [][]byte // for the next entry
 	entries [][]byte
+
+	readsFeed bool
+	reads     [][]byte // see history.Reads
+	prepared  op.Attempt
 }
 
 func (w *logWriter) commands(commands ...op.Command) {
@@ -56,6 +68,9 @@ func (w *logWriter) commands(commands ...op.Command) {
 	}
 	w.entries = append(w.entries, entry.Build(w.now, w.touches))
 	w.touches = nil
+	if w.readsFeed {
+		w.reads = append(w.reads, op.Append(nil, op.Follow{Prefix: true, From: op.Cursor{Index: uint64(len(w.entries))}, Limit: op.MaxKeys}))
+	}
 }
 
 func (w *logWriter) entry(ops ...op.Op) {

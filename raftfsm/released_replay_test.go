@@ -17,6 +17,7 @@ import (
 type history struct {
 	Name    string
 	Entries [][]byte
+	Reads   [][]byte // if there are any, one encoded read follows each entry
 }
 
 // replay applies a history to an empty state machine. It returns a line for every 200 entries, and one for the end. The checksums cover
@@ -38,6 +39,9 @@ func replay(h history) string {
 				refused++
 			}
 		}
+		if h.Reads != nil {
+			results.Write(read(f, h.Reads[i]))
+		}
 		fmt.Fprintln(digests, f.Mark().Digest)
 		if index%200 == 0 || index == len(h.Entries) {
 			fmt.Fprintf(&report, "%s, entry %d: %d bytes, %d evicted, %d OOM, results %08x, digests %08x\n",
@@ -45,4 +49,13 @@ func replay(h history) string {
 		}
 	}
 	return report.String()
+}
+
+func read(f *raftfsm.FSM, encoded []byte) (result []byte) {
+	o, err := op.Decode(encoded)
+	if err != nil {
+		panic(err)
+	}
+	res, _ := f.ReadInto(nil, o.(op.Read), 0, nil)
+	return res.AppendTo(nil)
 }

@@ -17,7 +17,7 @@ var recordIn = flag.String("record", "", "record testdata/released with the code
 // releasedLevels has the feature level of each release, by its commit.
 var releasedLevels = map[string]uint64{
 	"15f3881a": 1, "b84eec65": 37, "23447685": 43, "8d108540": 49, "e0f8e567": 57, "a3bbd3d4": 58, "08cdcddc": 59,
-	"073c555e": 60,
+	"8ddec087": 60,
 }
 
 // TestFullCacheReplaysAsReleased compares results and digests with those that each release computes for the same log. A difference means
@@ -80,6 +80,9 @@ func recordWith(t *testing.T, commit string, all []history, path string) {
 
 	source, readErr := os.ReadFile("released_replay_test.go")
 	source = bytes.Replace(source, []byte("package raftfsm_test"), []byte("package main"), 1)
+	if _, err := os.Stat(filepath.Join(tree, "op")); err == nil { // up to release 1.5.0
+		source = bytes.Replace(source, []byte("/internal/op"), []byte("/op"), 1)
+	}
 	var input bytes.Buffer
 	err := errors.Join(readErr, gob.NewEncoder(&input).Encode(all),
 		os.WriteFile(filepath.Join(tree, "replay.go"), source, 0o600),
