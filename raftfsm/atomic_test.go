@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // TestAllOrNothing: records of one-byte keys and 36-byte values cost 101 bytes; the
@@ -28,47 +29,47 @@ func TestAllOrNothing(t *testing.T) {
 		refused error  // nil: done
 		keys    string // afterwards
 	}{
-		"what it evicts goes at its end":          {0, []op.Op{set("e", long), set("f", long)}, nil, "c d e f"},
-		"a counter that is old counts on":         {0, []op.Op{set("e", long), set("f", long), set("g", long), op.Add{Key: key("a"), Delta: 1, Cond: present}}, nil, "a e f g"},
-		"an old key is there to a condition":      {0, []op.Op{set("e", long), set("f", long), op.Set{Key: key("a"), Value: []byte(long), Cond: present}}, nil, "a d e f"},
-		"an old key gets its ttl":                 {0, []op.Op{set("e", large), op.Expire{Key: key("a"), TTL: 5}}, nil, "a c e"},
-		"as many records as fit":                  {0, []op.Op{set("e", long), set("f", long), set("g", long), set("h", long)}, nil, "e f g h"},
-		"one more evicts none of its own":         {0, []op.Op{set("e", long), set("f", long), set("g", long), set("h", long), set("i", "")}, op.ErrOutOfMemory, "a b c d"},
-		"nor does a change of ttl":                {0, []op.Op{set("e", long), set("f", long), set("g", long), set("h", long), op.Expire{Key: key("a"), TTL: 5}}, op.ErrOutOfMemory, "a b c d"},
-		"protected records leave their room":      {0, []op.Op{protected("e", large), set("f", long), set("g", long)}, nil, "e f g"},
-		"and no more":                             {0, []op.Op{protected("e", large), set("f", long), set("g", long+"v")}, op.ErrOutOfMemory, "a b c d"},
-		"unprotecting makes no room":              {0, []op.Op{protected("e", large), set("e2", large), set("e3", "")}, op.ErrOutOfMemory, "a b c d"},
-		"a delete makes room for what follows":    {0, []op.Op{set("e", large), op.Delete{Key: key("e")}, set("f", large), set("g", large)}, nil, "f g"},
-		"but not for what comes before":           {0, []op.Op{protected("e", large), protected("f", large), set("g", ""), op.Delete{Key: key("e")}}, op.ErrOutOfMemory, "a b c d"},
-		"a refused last part":                     {0, []op.Op{set("e", "1"), op.Delete{Key: key("b")}, incr("c")}, op.ErrRefused, "a b c d"},
-		"a last part's condition":                 {0, []op.Op{set("e", "1"), op.Delete{Key: key("b"), Cond: present}, op.Set{Key: key("c"), Cond: absent}}, op.ErrRefused, "a b c d"},
-		"a last part's bound":                     {0, []op.Op{set("e", "1"), op.Add{Key: key("n"), Delta: -1, Min: new(int64)}}, op.ErrRefused, "a b c d"},
+		"what it evicts goes at its end":          {0, []op.Op{Set("e", long), Set("f", long)}, nil, "c d e f"},
+		"a counter that is old counts on":         {0, []op.Op{Set("e", long), Set("f", long), Set("g", long), op.Add{Key: key("a"), Delta: 1, Cond: present}}, nil, "a e f g"},
+		"an old key is there to a condition":      {0, []op.Op{Set("e", long), Set("f", long), op.Set{Key: key("a"), Value: []byte(long), Cond: present}}, nil, "a d e f"},
+		"an old key gets its ttl":                 {0, []op.Op{Set("e", large), op.Expire{Key: key("a"), TTL: 5}}, nil, "a c e"},
+		"as many records as fit":                  {0, []op.Op{Set("e", long), Set("f", long), Set("g", long), Set("h", long)}, nil, "e f g h"},
+		"one more evicts none of its own":         {0, []op.Op{Set("e", long), Set("f", long), Set("g", long), Set("h", long), Set("i", "")}, op.ErrOutOfMemory, "a b c d"},
+		"nor does a change of ttl":                {0, []op.Op{Set("e", long), Set("f", long), Set("g", long), Set("h", long), op.Expire{Key: key("a"), TTL: 5}}, op.ErrOutOfMemory, "a b c d"},
+		"protected records leave their room":      {0, []op.Op{protected("e", large), Set("f", long), Set("g", long)}, nil, "e f g"},
+		"and no more":                             {0, []op.Op{protected("e", large), Set("f", long), Set("g", long+"v")}, op.ErrOutOfMemory, "a b c d"},
+		"unprotecting makes no room":              {0, []op.Op{protected("e", large), Set("e2", large), Set("e3", "")}, op.ErrOutOfMemory, "a b c d"},
+		"a delete makes room for what follows":    {0, []op.Op{Set("e", large), op.Delete{Key: key("e")}, Set("f", large), Set("g", large)}, nil, "f g"},
+		"but not for what comes before":           {0, []op.Op{protected("e", large), protected("f", large), Set("g", ""), op.Delete{Key: key("e")}}, op.ErrOutOfMemory, "a b c d"},
+		"a refused last part":                     {0, []op.Op{Set("e", "1"), op.Delete{Key: key("b")}, Incr("c")}, op.ErrRefused, "a b c d"},
+		"a last part's condition":                 {0, []op.Op{Set("e", "1"), op.Delete{Key: key("b"), Cond: present}, op.Set{Key: key("c"), Cond: absent}}, op.ErrRefused, "a b c d"},
+		"a last part's bound":                     {0, []op.Op{Set("e", "1"), op.Add{Key: key("n"), Delta: -1, Min: new(int64)}}, op.ErrRefused, "a b c d"},
 		"what it deletes is absent to it":         {0, []op.Op{op.Delete{Key: key("b")}, op.Get{Key: key("b")}}, nil, "a c d"},
 		"a key past its deadline is absent":       {50, []op.Op{op.Set{Key: key("d"), Value: []byte(long), Cond: absent}}, nil, "a b c d"},
-		"and cannot be present":                   {50, []op.Op{set("e", ""), op.Expire{Key: key("d"), TTL: 5, Cond: present}}, op.ErrRefused, "a b c d"},
-		"what is past its deadline goes first":    {50, []op.Op{set("e", long), incr("a")}, nil, "a b c e"},
-		"a version nobody can know":               {0, []op.Op{incr("a"), op.Add{Key: key("a"), Delta: 1, Cond: op.Cond{Kind: op.CondVersion, Version: 1}}}, op.ErrRefused, "a b c d"},
+		"and cannot be present":                   {50, []op.Op{Set("e", ""), op.Expire{Key: key("d"), TTL: 5, Cond: present}}, op.ErrRefused, "a b c d"},
+		"what is past its deadline goes first":    {50, []op.Op{Set("e", long), Incr("a")}, nil, "a b c e"},
+		"a version nobody can know":               {0, []op.Op{Incr("a"), op.Add{Key: key("a"), Delta: 1, Cond: op.Cond{Kind: op.CondVersion, Version: 1}}}, op.ErrRefused, "a b c d"},
 		"nor after a change of ttl":               {0, []op.Op{op.Expire{Key: key("a")}, op.Add{Key: key("a"), Delta: 1, Cond: op.Cond{Kind: op.CondVersion, Version: 1}}}, op.ErrRefused, "a b c d"},
 		"a version of before":                     {0, []op.Op{op.Add{Key: key("a"), Delta: 1, Cond: op.Cond{Kind: op.CondVersion, Version: 1}}}, nil, "a b c d"},
-		"a large record in the place of an old":   {0, []op.Op{set("a", large)}, nil, "a c d"},
+		"a large record in the place of an old":   {0, []op.Op{Set("a", large)}, nil, "a c d"},
 		"nothing at all":                          {0, nil, nil, "a b c d"},
 		"reads alone":                             {0, []op.Op{op.Get{Key: key("a")}, op.Stat{Key: key("x")}}, nil, "a b c d"},
-		"a number at the end of its range":        {0, []op.Op{set("e", ""), op.Add{Key: key("a"), Delta: math.MaxInt64}}, op.ErrRefused, "a b c d"},
+		"a number at the end of its range":        {0, []op.Op{Set("e", ""), op.Add{Key: key("a"), Delta: math.MaxInt64}}, op.ErrRefused, "a b c d"},
 		"keeping a ttl that the write itself set": {0, []op.Op{op.Expire{Key: key("b"), TTL: 9}, op.Set{Key: key("b"), Value: []byte(long), KeepTTL: true}}, nil, "a b c d"},
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
-			f := limited(limit)
-			do(t, f, 0, set("a", "41"), set("b", long), set("c", long), op.Set{Key: key("d"), Value: []byte(long), TTL: 50})
-			before := f.state.records.versions
-			res := do(t, f, tc.time, op.Txn{Then: tc.then})[0]
+			f := Limited(limit)
+			Do(t, f, 0, Set("a", "41"), Set("b", long), Set("c", long), op.Set{Key: key("d"), Value: []byte(long), TTL: 50})
+			before := f.State().Records().Versions()
+			res := Do(t, f, tc.time, op.Txn{Then: tc.then})[0]
 			if tc.refused == nil && res.Err != nil || tc.refused != nil && !errors.Is(res.Err, tc.refused) {
 				t.Errorf("%+v, want the error %v", res, tc.refused)
 			}
-			if got := allKeys(f); got != tc.keys {
+			if got := AllKeys(f); got != tc.keys {
 				t.Errorf("keys %q, want %q", got, tc.keys)
 			}
-			if tc.refused != nil && f.state.records.versions != before {
+			if tc.refused != nil && f.State().Records().Versions() != before {
 				t.Error("refused, but a slot's version went on")
 			}
 			if got := f.Stats(); got.Bytes > limit || got.Evicted > 0 && tc.refused != nil {
@@ -86,9 +87,9 @@ func TestAllOrNothing(t *testing.T) {
 // TestTransactionsInAGroupOverItsLimit can still do all that takes no room.
 func TestTransactionsInAGroupOverItsLimit(t *testing.T) {
 	t.Parallel()
-	f := limited(1000)
+	f := Limited(1000)
 	protected := op.Set{Key: []byte("a"), Value: make([]byte, 500), Protect: true}
-	do(t, f, 0, protected, op.Configure{Settings: current(op.GroupSettings{MaxBytes: 100})})
+	Do(t, f, 0, protected, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 100})})
 	for _, tc := range []struct {
 		part    op.Op
 		refused bool
@@ -98,7 +99,7 @@ func TestTransactionsInAGroupOverItsLimit(t *testing.T) {
 		{protected, true},
 		{op.Delete{Key: []byte("a")}, false},
 	} {
-		res := do(t, f, 0, op.Txn{Then: []op.Op{tc.part}})[0]
+		res := Do(t, f, 0, op.Txn{Then: []op.Op{tc.part}})[0]
 		if refused := errors.Is(res.Err, op.ErrOutOfMemory); refused != tc.refused || !refused && res.Err != nil {
 			t.Errorf("%s: %+v, want refused: %v", tc.part.Code(), res, tc.refused)
 		}
@@ -109,22 +110,22 @@ func TestTransactionsInAGroupOverItsLimit(t *testing.T) {
 // holds is refused before it writes.
 func TestAnAnswerTooLargeChangesNothing(t *testing.T) {
 	t.Parallel()
-	f := newFSM()
+	f := NewFSM()
 	half := bytes.Repeat([]byte{'v'}, op.MaxPayload/2+1)
-	do(t, f, 0, op.Set{Key: []byte("a"), Value: half})
+	Do(t, f, 0, op.Set{Key: []byte("a"), Value: half})
 	read := op.Get{Key: []byte("a")}
 	for _, txn := range []op.Txn{
-		{Then: []op.Op{set("new", ""), read, read}},
-		{Then: []op.Op{read, read, set("new", "")}},
+		{Then: []op.Op{Set("new", ""), read, read}},
+		{Then: []op.Op{read, read, Set("new", "")}},
 	} {
-		if res := do(t, f, 0, txn)[0]; res.Err == nil || res.Err.Kind != op.KindInvalid || res.Err.Field != "txn" {
+		if res := Do(t, f, 0, txn)[0]; res.Err == nil || res.Err.Kind != op.KindInvalid || res.Err.Field != "txn" {
 			t.Errorf("answered %v", res.Err)
 		}
-		if got := allKeys(f); got != "a" {
+		if got := AllKeys(f); got != "a" {
 			t.Errorf("keys %q, want a alone", got)
 		}
 	}
-	if res := do(t, f, 0, op.Txn{Then: []op.Op{read, set("new", "")}})[0]; res.Err != nil || len(res.Results) != 2 {
+	if res := Do(t, f, 0, op.Txn{Then: []op.Op{read, Set("new", "")}})[0]; res.Err != nil || len(res.Results) != 2 {
 		t.Errorf("one that fits: %v", res.Err)
 	}
 }
@@ -135,7 +136,7 @@ func TestARehearsalThatPassesIsFollowedByTheWhole(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		m := newModel(rapid.Int64Range(300, 1200).Draw(t, "limit"))
-		f := limited(m.limit)
+		f := Limited(m.limit)
 		for range rapid.IntRange(1, 30).Draw(t, "steps") {
 			e := entry{time: m.time + rapid.Int64Range(0, 20).Draw(t, "time")}
 			for range rapid.IntRange(0, 2).Draw(t, "before") {
@@ -145,8 +146,8 @@ func TestARehearsalThatPassesIsFollowedByTheWhole(t *testing.T) {
 				}})
 			}
 			e.commands = append(e.commands, op.Command{Op: anyTxn().Draw(t, "txn")})
-			got := applyEntry(t, f, e.encode())
-			if want := m.apply(e, got); !sameResults(got, want) {
+			got := ApplyEntry(t, f, e.encode())
+			if want := m.apply(e, got); !SameResults(got, want) {
 				t.Fatalf("%+v: results %+v, want %+v", e, got, want)
 			}
 			m.check(t, f)

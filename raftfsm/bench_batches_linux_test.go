@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"encoding/binary"
@@ -9,6 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // BenchmarkApplyBatches applies what a busy group's entries are to three replicas in turn,
@@ -18,12 +20,12 @@ func BenchmarkApplyBatches(b *testing.B) {
 	const sets, start = 190, 1 << 40
 	for _, bc := range []struct{ sessions, underWay uint64 }{{8, 32}, {1, 256}} {
 		b.Run(fmt.Sprintf("sessions=%d/under-way=%d", bc.sessions, bc.underWay), func(b *testing.B) {
-			var fs [3]*FSM
+			var fs [3]*raftfsm.FSM
 			for i := range fs {
 				fs[i] = benchFSM(b, 1)
-				do(b, fs[i], start, op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30}})
+				Do(b, fs[i], start, op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30}})
 				for range bc.sessions {
-					open(b, fs[i], start)
+					Open(b, fs[i], start)
 				}
 			}
 			random := rand.New(rand.NewPCG(1, 2))
@@ -44,7 +46,7 @@ func BenchmarkApplyBatches(b *testing.B) {
 				n++
 				binary.BigEndian.PutUint64(entry[3:], uint64(start+n)) // its time
 				for _, f := range fs {
-					if res := applyEntry(b, f, entry)[sets-1]; res.Err != nil {
+					if res := ApplyEntry(b, f, entry)[sets-1]; res.Err != nil {
 						b.Fatal(res.Err)
 					}
 				}

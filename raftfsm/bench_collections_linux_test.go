@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // BenchmarkCollections applies entries of 64 commands on one large collection, as redis-benchmark sends them. In a command, # is a random
@@ -35,12 +37,12 @@ func BenchmarkCollections(b *testing.B) {
 					for i := range ops {
 						ops[i] = benchCommand(load[i%len(load)], func() int { return random.IntN(size) })
 					}
-					entries[n] = entryOf(2, nil, ops...)
+					entries[n] = EntryOf(2, nil, ops...)
 				}
 				b.ReportAllocs()
 				n, began := 0, cpuNanos(b)
 				for b.Loop() {
-					if res := applyEntry(b, f, entries[n%len(entries)])[together-1]; res.Err != nil {
+					if res := ApplyEntry(b, f, entries[n%len(entries)])[together-1]; res.Err != nil {
 						b.Fatal(res.Err)
 					}
 					n++
@@ -85,14 +87,14 @@ func BenchmarkCollectionReads(b *testing.B) {
 	}
 }
 
-func filledCollection(b *testing.B, fill string, size int) *FSM {
-	f := New(Config{Settings: op.GroupSettings{MaxBytes: 1 << 40, Corrected: true, LikeRedis: true, DensePages: true}})
+func filledCollection(b *testing.B, fill string, size int) *raftfsm.FSM {
+	f := raftfsm.New(raftfsm.Config{Settings: op.GroupSettings{MaxBytes: 1 << 40, Corrected: true, LikeRedis: true, DensePages: true}})
 	ops := make([]op.Write, 50)
 	for n := 0; n < size; n += len(ops) {
 		for i := range ops {
 			ops[i] = benchCommand(fill, func() int { return n + i })
 		}
-		do(b, f, 1, ops...)
+		Do(b, f, 1, ops...)
 	}
 	return f
 }

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"flag"
@@ -7,6 +7,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 var waitingJobs = flag.Int("waiting", 100_000, "the jobs that wait in BenchmarkQueue")
@@ -15,10 +17,10 @@ var waitingJobs = flag.Int("waiting", 100_000, "the jobs that wait in BenchmarkQ
 // worker does. -waiting 10000000 needs 4 GB of memory.
 func BenchmarkQueue(b *testing.B) {
 	for _, waiting := range []int{10, *waitingJobs} {
-		f := limited(1 << 40)
+		f := Limited(1 << 40)
 		few := min(waiting, 1000)
 		for n := 0; n < waiting; n += few {
-			do(b, f, 1000, pushJobs(few))
+			Do(b, f, 1000, pushJobs(few))
 		}
 		for _, batch := range []int{1, 32} {
 			b.Run(fmt.Sprintf("waiting=%d/batch=%d", waiting, batch), func(b *testing.B) { benchmarkJobs(b, f, batch) })
@@ -32,15 +34,15 @@ func pushJobs(n int) op.Write {
 	for range n {
 		args = append(args, j.Append(nil))
 	}
-	return queueCommand("push", args...)
+	return QueueCommand("push", args...)
 }
 
-func benchmarkJobs(b *testing.B, f *FSM, batch int) {
+func benchmarkJobs(b *testing.B, f *raftfsm.FSM, batch int) {
 	push, claim := pushJobs(batch), [][]byte{collection.ClaimArgs(uint64(batch), 30_000), []byte("w")}
 	began, jobs := cpuNanos(b), 0
 	for b.Loop() {
 		jobs += batch
-		results := do(b, f, 1000, push, queueCommand("claim", claim...))
+		results := Do(b, f, 1000, push, QueueCommand("claim", claim...))
 		a, _ := results[1].Elements()
 		claim = claim[:2:2]
 		for _, encoded := range a.List {

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // BenchmarkApplyBesideReader applies entries of 4,096 sets of existing keys while keys are
@@ -20,7 +21,7 @@ func BenchmarkApplyBesideReader(b *testing.B) {
 		for i := range 4096 {
 			ops = append(ops, op.Set{Key: benchKey((4096*n + i) * 7919), Value: make([]byte, benchValue)})
 		}
-		entries[n] = entryOf(2, nil, ops...)
+		entries[n] = EntryOf(2, nil, ops...)
 	}
 	var done atomic.Bool
 	var wg sync.WaitGroup
@@ -35,7 +36,7 @@ func BenchmarkApplyBesideReader(b *testing.B) {
 	})
 	n := 0
 	for b.Loop() {
-		applyEntry(b, f, entries[n%len(entries)])
+		ApplyEntry(b, f, entries[n%len(entries)])
 		n++
 	}
 	done.Store(true)

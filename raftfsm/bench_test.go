@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 const (
@@ -18,18 +20,18 @@ const (
 func benchKey(i int) []byte { return fmt.Appendf(nil, "key-%012d", i%benchKeys) }
 
 // benchFSM holds benchKeys records under a limit that leaves room for spare more.
-func benchFSM(b *testing.B, spare int64) *FSM {
-	f := newFSM()
+func benchFSM(b *testing.B, spare int64) *raftfsm.FSM {
+	f := NewFSM()
 	value := bytes.Repeat([]byte{'v'}, benchValue)
 	for i := 0; i < benchKeys; i += 100 {
 		var ops []op.Write
 		for j := range 100 {
 			ops = append(ops, op.Set{Key: benchKey(i + j), Value: value})
 		}
-		do(b, f, 1, ops...)
+		Do(b, f, 1, ops...)
 	}
 	each := f.Stats().Bytes / benchKeys
-	do(b, f, 1, op.Configure{Settings: currentSettings(each * (benchKeys + spare))})
+	Do(b, f, 1, op.Configure{Settings: CurrentSettings(each * (benchKeys + spare))})
 	return f
 }
 
@@ -42,16 +44,16 @@ func benchEntries(key func(i int) []byte) [][]byte {
 		for i := range 64 {
 			ops = append(ops, op.Set{Key: key(64*n + i), Value: value})
 		}
-		entries[n] = entryOf(2, nil, ops...)
+		entries[n] = EntryOf(2, nil, ops...)
 	}
 	return entries
 }
 
-func benchApply(b *testing.B, f *FSM, entries [][]byte) {
+func benchApply(b *testing.B, f *raftfsm.FSM, entries [][]byte) {
 	b.ReportAllocs()
 	n := 0
 	for b.Loop() {
-		applyEntry(b, f, entries[n%len(entries)])
+		ApplyEntry(b, f, entries[n%len(entries)])
 		n++
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(64*n), "ns/set")
@@ -68,9 +70,9 @@ func BenchmarkApplyInSessions(b *testing.B) {
 	for _, bc := range []struct{ sessions, underWay uint64 }{{1, 64}, {1, 4000}, {64, 1}, {op.MaxSessions, 1}} {
 		b.Run(fmt.Sprintf("sessions=%d/under-way=%d", bc.sessions, bc.underWay), func(b *testing.B) {
 			f := benchFSM(b, 1)
-			do(b, f, 1, op.Configure{Settings: currentSettings(1 << 30)})
+			Do(b, f, 1, op.Configure{Settings: CurrentSettings(1 << 30)})
 			for range bc.sessions {
-				open(b, f, 1)
+				Open(b, f, 1)
 			}
 			entries := make([][]byte, 512)
 			for n := range entries {
@@ -86,7 +88,7 @@ func BenchmarkApplyInSessions(b *testing.B) {
 			for b.Loop() {
 				entry := entries[n%len(entries)]
 				number(entry, 64, &next, bc.sessions, bc.underWay)
-				if res := applyEntry(b, f, entry)[63]; res.Err != nil {
+				if res := ApplyEntry(b, f, entry)[63]; res.Err != nil {
 					b.Fatal(res.Err)
 				}
 				n++
@@ -115,13 +117,13 @@ func number(entry []byte, commands int, next *uint64, sessions, underWay uint64)
 
 // BenchmarkAppend appends a byte to a value of 500 KB.
 func BenchmarkAppend(b *testing.B) {
-	f := newFSM()
+	f := NewFSM()
 	key := []byte("k")
-	do(b, f, 1, op.Set{Key: key, Value: make([]byte, 500_000)})
-	entry := entryOf(2, nil, op.Splice{Key: key, At: op.AtEnd, Part: []byte("x"), Max: op.MaxValueLimit})
+	Do(b, f, 1, op.Set{Key: key, Value: make([]byte, 500_000)})
+	entry := EntryOf(2, nil, op.Splice{Key: key, At: op.AtEnd, Part: []byte("x"), Max: op.MaxValueLimit})
 	b.ReportAllocs()
 	for b.Loop() {
-		if res := applyEntry(b, f, entry)[0]; res.Err != nil {
+		if res := ApplyEntry(b, f, entry)[0]; res.Err != nil {
 			b.Fatal(res.Err)
 		}
 	}
@@ -136,7 +138,7 @@ func BenchmarkApplyEvicting(b *testing.B) {
 	for b.Loop() {
 		entry := entries[n%len(entries)]
 		renew(entry, &next)
-		applyEntry(b, f, entry)
+		ApplyEntry(b, f, entry)
 		n++
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(64*n), "ns/set")
@@ -180,8 +182,8 @@ func BenchmarkSnapshot(b *testing.B) {
 	f := benchFSM(b, 1)
 	b.ReportAllocs()
 	for b.Loop() {
-		snap := takeSnapshot(b, f)
-		var s sink
+		snap := TakeSnapshot(b, f)
+		var s Sink
 		s.Grow(32 << 20)
 		if err := snap.Persist(&s); err != nil {
 			b.Fatal(err)
@@ -191,11 +193,11 @@ func BenchmarkSnapshot(b *testing.B) {
 }
 
 func BenchmarkRestore(b *testing.B) {
-	snapshot := persist(b, takeSnapshot(b, benchFSM(b, 1)))
+	snapshot := Persist(b, TakeSnapshot(b, benchFSM(b, 1)))
 	b.SetBytes(int64(len(snapshot)))
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := restore(newFSM(), snapshot); err != nil {
+		if err := Restore(NewFSM(), snapshot); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -204,7 +206,7 @@ func BenchmarkRestore(b *testing.B) {
 // BenchmarkElements looks up elements in collections of 100 elements of 100 bytes, 16 together.
 func BenchmarkElements(b *testing.B) {
 	const collections, together = 1000, 16
-	f := newFSM()
+	f := NewFSM()
 	value := bytes.Repeat([]byte{'v'}, 100)
 	for i := range collections {
 		var hash, list, zset [][]byte
@@ -212,7 +214,7 @@ func BenchmarkElements(b *testing.B) {
 			name := fmt.Append(nil, n)
 			hash, list, zset = append(hash, name, value), append(list, value), append(zset, name, append([]byte("member:"), name...))
 		}
-		do(b, f, 1, op.Element{Key: fmt.Append(nil, "hset", i), Name: []byte("hset"), Args: hash, Seed: uint64(i)},
+		Do(b, f, 1, op.Element{Key: fmt.Append(nil, "hset", i), Name: []byte("hset"), Args: hash, Seed: uint64(i)},
 			op.Element{Key: fmt.Append(nil, "rpush", i), Name: []byte("rpush"), Args: list, Seed: uint64(i)},
 			op.Element{Key: fmt.Append(nil, "zadd", i), Name: []byte("zadd"), Args: zset, Seed: uint64(i)})
 	}
@@ -226,7 +228,7 @@ func BenchmarkElements(b *testing.B) {
 				key := fmt.Append(nil, bc.made, i)
 				asked[i] = op.Lookup{Key: key, Slot: op.SlotOf(key), Elements: &op.Elements{Key: key, Name: []byte(bc.name), Args: bc.args}, Answer: a}
 			}
-			var l Lookups
+			var l raftfsm.Lookups
 			b.ReportAllocs()
 			n := 0
 			for b.Loop() {

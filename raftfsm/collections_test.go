@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -14,14 +14,22 @@ import (
 	"github.com/ringraft/ringraft/internal/data/tree"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
+	"github.com/ringraft/ringraft/raftfsm/internal/records"
 )
+
+// lockedLonger is how many ms a locked collection outlives its deadline.
+const lockedLonger = 1000
 
 // treePages keeps the pages of a collection of the model.
 type treePages map[uint64][]byte
 
-func (m treePages) Page(n uint64) []byte       { return m[n] }
+func (m treePages) Page(n uint64) []byte { return m[n] }
+
 func (m treePages) SetPage(n uint64, p []byte) { m[n] = slices.Clone(p) }
-func (m treePages) RemovePage(n uint64)        { delete(m, n) }
+
+func (m treePages) RemovePage(n uint64) { delete(m, n) }
 
 // modelled is a collection as the model has it.
 type modelled struct {
@@ -41,12 +49,12 @@ func (c *modelled) clone() *modelled {
 func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		f, now := configured(t, 1<<30, true), int64(1000)
+		f, now := Configured(t, 1<<30, true), int64(1000)
 		all := map[string]*modelled{}
 		texts := map[string]bool{}
 		attempts := uint64(0)
 		key := rapid.SampledFrom([]string{"{k}a", "{k}b", "c"})
-		step := func(o op.Write) op.Result { return do(t, f, now, o)[0] }
+		step := func(o op.Write) op.Result { return Do(t, f, now, o)[0] }
 		// on does a command in the model, and returns the answer that it wants.
 		on := func(c *modelled, o op.Element) collection.Answer {
 			verb := collection.Find(o.Name)
@@ -102,7 +110,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 					if c.kind == collection.Stream {
 						o.Args = [][]byte{[]byte("full"), []byte("count"), []byte("0")}
 					}
-					wantAnswer(t, o, f.Read(op.Elements(o), now, nil), on(c, o))
+					wantAnswer(t, o, Read(f, op.Elements(o), now, nil), on(c, o))
 				}
 			},
 			"delete": func(t *rapid.T) {
@@ -115,7 +123,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 			},
 			"set": func(t *rapid.T) {
 				k := key.Draw(t, "key")
-				step(set(k, "text"))
+				step(Set(k, "text"))
 				delete(all, k)
 				texts[k] = true
 			},
@@ -129,7 +137,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 			"time": func(t *rapid.T) {
 				now += rapid.Int64Range(0, 700).Draw(t, "ms")
 				for k, c := range all {
-					if past(c.deadline, now) {
+					if records.Past(c.deadline, now) {
 						delete(all, k)
 					}
 				}
@@ -139,9 +147,9 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 				step(op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: 1, Corrected: true, DensePages: true}})
 			},
 			"restore": func(t *rapid.T) {
-				digest := f.state.digest()
-				if f = restored(t, persist(t, takeSnapshot(t, f))); f.state.digest() != digest {
-					t.Fatalf("restored with digest %x, want %x", f.state.digest(), digest)
+				digest := f.State().Digest()
+				if f = Restored(t, Persist(t, TakeSnapshot(t, f))); f.State().Digest() != digest {
+					t.Fatalf("restored with digest %x, want %x", f.State().Digest(), digest)
 				}
 			},
 			"transaction": func(t *rapid.T) {
@@ -152,8 +160,8 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 					return
 				}
 				attempts++
-				a := attemptOf(1, attempts)
-				a.Deadline = now + txnDeadline
+				a := AttemptOf(1, attempts)
+				a.Deadline = now + TxnDeadline
 				again := o
 				again.Seed++
 				c := at(k, kind).clone()
@@ -191,7 +199,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 					now += 2 * lockedLonger
 				}
 				for k, c := range all {
-					if past(c.deadline, now) {
+					if records.Past(c.deadline, now) {
 						delete(all, k)
 					}
 				}
@@ -199,7 +207,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 		})
 		now += 10_000
 		for k, c := range all {
-			if past(c.deadline, now) {
+			if records.Past(c.deadline, now) {
 				delete(all, k)
 			}
 		}
@@ -211,7 +219,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 		}
 		got := 0
 		for slot := range uint16(op.Slots) {
-			for _, r := range items(f.state.records.cache, slot) {
+			for _, r := range Items(CacheOf(f.State()), slot) {
 				if kind := op.KindOf(r.Key); kind == op.PageKind || kind == op.GhostKind {
 					got++
 				}
@@ -283,23 +291,23 @@ func wantAnswer(t *rapid.T, o op.Element, res op.Result, want collection.Answer)
 func TestALockedCollectionLosesNoPages(t *testing.T) {
 	t.Parallel()
 	for _, swept := range []bool{false, true} {
-		f, key := limited(1<<20), []byte("h")
+		f, key := Limited(1<<20), []byte("h")
 		hset := op.Element{Key: key, Name: []byte("hset")}
 		for i := range 100 {
 			hset.Args = append(hset.Args, fmt.Append(nil, "field", i), bytes.Repeat([]byte("v"), 100))
 		}
-		do(t, f, 1, hset, op.Expire{Key: key, TTL: 100})
+		Do(t, f, 1, hset, op.Expire{Key: key, TTL: 100})
 		hset.Args = [][]byte{[]byte("one more"), nil}
-		prepare := op.Prepare{Attempt: attemptOf(1, 1), Ops: []op.Op{hset, op.Expire{Key: key}}}
-		if res := do(t, f, 2, prepare)[0]; res.Err != nil {
+		prepare := op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{hset, op.Expire{Key: key}}}
+		if res := Do(t, f, 2, prepare)[0]; res.Err != nil {
 			t.Fatal(res.Err)
 		}
 		if swept {
-			do(t, f, 500, op.Sweep{Limit: 100}, op.Sweep{Limit: 100})
+			Do(t, f, 500, op.Sweep{Limit: 100}, op.Sweep{Limit: 100})
 		}
-		do(t, f, 501, op.Finish{Attempt: prepare.Attempt, OnSlot: op.SlotOf(key), Commit: true})
-		do(t, f, 5000, op.Sweep{Limit: 100})
-		res := f.Read(op.Elements{Key: key, Name: []byte("hkeys")}, 5000, nil)
+		Do(t, f, 501, op.Finish{Attempt: prepare.Attempt, OnSlot: op.SlotOf(key), Commit: true})
+		Do(t, f, 5000, op.Sweep{Limit: 100})
+		res := Read(f, op.Elements{Key: key, Name: []byte("hkeys")}, 5000, nil)
 		if a, err := res.Elements(); err != nil || len(a.List) != 101 {
 			t.Errorf("swept %v: %d fields, %v; want 101", swept, len(a.List), err)
 		}
@@ -310,7 +318,7 @@ func TestALockedCollectionLosesNoPages(t *testing.T) {
 func TestCollectionsAreNeverEvicted(t *testing.T) {
 	t.Parallel()
 	const limit = 20_000
-	f := limited(limit)
+	f := Limited(limit)
 	commands := [][]string{{"hset", "field", "value"}, {"rpush", "a"}, {"sadd", "a"}, {"zadd", "1", "a"}, {"xadd", "1-1", "field", "value"}}
 	var keys []string
 	for _, command := range commands {
@@ -319,16 +327,16 @@ func TestCollectionsAreNeverEvicted(t *testing.T) {
 			for _, arg := range command[1:] {
 				o.Args = append(o.Args, []byte(arg))
 			}
-			do(t, f, 1, o)
+			Do(t, f, 1, o)
 			keys = append(keys, key)
 		}
-		do(t, f, 1, op.Expire{Key: []byte(keys[len(keys)-1]), TTL: 1000})
+		Do(t, f, 1, op.Expire{Key: []byte(keys[len(keys)-1]), TTL: 1000})
 	}
-	do(t, f, 1, set("plain", "value"))
+	Do(t, f, 1, Set("plain", "value"))
 	for i := range 100 {
-		do(t, f, 2, op.Set{Key: fmt.Append(nil, i), Value: make([]byte, limit/20)})
+		Do(t, f, 2, op.Set{Key: fmt.Append(nil, i), Value: make([]byte, limit/20)})
 	}
-	exists := func(key string) bool { return f.Read(op.Stat{Key: []byte(key)}, 2, nil).Found }
+	exists := func(key string) bool { return Read(f, op.Stat{Key: []byte(key)}, 2, nil).Found }
 	if exists("plain") {
 		t.Fatal("a plain record is still there: the test proves nothing")
 	}
@@ -342,25 +350,25 @@ func TestCollectionsAreNeverEvicted(t *testing.T) {
 // TestAnAnswerThatIsTooLargeTakesNothing: elements that nobody has got must stay.
 func TestAnAnswerThatIsTooLargeTakesNothing(t *testing.T) {
 	t.Parallel()
-	f := limited(1 << 30)
+	f := Limited(1 << 30)
 	push := op.Element{Key: []byte("l"), Name: []byte("rpush"), Args: [][]byte{make([]byte, 1<<20)}}
 	for range 17 {
-		do(t, f, 1, push)
+		Do(t, f, 1, push)
 	}
-	digest := f.state.records.sum
+	digest := recordsSum(f)
 	pop := op.Element{Key: []byte("l"), Name: []byte("lpop"), Args: [][]byte{[]byte("17")}}
 	half := op.Element{Key: pop.Key, Name: pop.Name, Args: [][]byte{[]byte("9")}}
 	for _, o := range []op.Write{pop, op.Txn{Then: []op.Op{half, half}}} {
-		if res := do(t, f, 1, o)[0]; res.Err == nil || f.state.records.sum != digest {
-			t.Errorf("%s: error %v, and the state has changed: %v", o.Code(), res.Err, f.state.records.sum != digest)
+		if res := Do(t, f, 1, o)[0]; res.Err == nil || recordsSum(f) != digest {
+			t.Errorf("%s: error %v, and the state has changed: %v", o.Code(), res.Err, recordsSum(f) != digest)
 		}
 	}
 	read := op.Elements{Key: pop.Key, Name: []byte("lrange"), Args: [][]byte{[]byte("0"), []byte("8")}}
-	if res := do(t, f, 1, op.Series{Ops: []op.Op{read, read}})[0]; len(res.Results) != 1 {
+	if res := Do(t, f, 1, op.Series{Ops: []op.Op{read, read}})[0]; len(res.Results) != 1 {
 		t.Errorf("a series goes on after an answer of 9 MiB: %d results", len(res.Results))
 	}
 	pop.Args = [][]byte{[]byte("16")}
-	if res := do(t, f, 1, pop)[0]; res.Err != nil {
+	if res := Do(t, f, 1, pop)[0]; res.Err != nil {
 		t.Errorf("16 elements of 1 MiB: %v", res.Err)
 	}
 }
@@ -371,8 +379,8 @@ func TestSearchesCopyNothing(t *testing.T) {
 	if reuse.Poisoning {
 		t.Skip("with the build tag poison, the cache returns copies")
 	}
-	f, key := newFSM(), []byte("list")
-	do(t, f, 1, op.Element{Key: key, Name: []byte("rpush"), Args: make([][]byte, 10_000), Seed: 1})
+	f, key := NewFSM(), []byte("list")
+	Do(t, f, 1, op.Element{Key: key, Name: []byte("rpush"), Args: make([][]byte, 10_000), Seed: 1})
 	remove := op.Element{Key: key, Name: []byte("lrem"), Args: [][]byte{[]byte("0"), []byte("none")}}
 	find := op.Elements{Key: key, Name: []byte("lpos"), Args: [][]byte{[]byte("none")}}
 	var searches []op.Op
@@ -382,7 +390,7 @@ func TestSearchesCopyNothing(t *testing.T) {
 	for _, o := range []op.Write{op.Series{Ops: searches}, op.Txn{Then: searches}} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		if res := do(t, f, 1, o)[0]; res.Err != nil || len(res.Results) != len(searches) {
+		if res := Do(t, f, 1, o)[0]; res.Err != nil || len(res.Results) != len(searches) {
 			t.Errorf("%T: %d results, %v", o, len(res.Results), res.Err)
 		}
 		runtime.ReadMemStats(&after)
@@ -395,7 +403,7 @@ func TestSearchesCopyNothing(t *testing.T) {
 // TestAHashEndsWithItsLastField, unless somebody has set another end.
 func TestAHashEndsWithItsLastField(t *testing.T) {
 	t.Parallel()
-	f, key := limited(1<<20), []byte("h")
+	f, key := Limited(1<<20), []byte("h")
 	change := func(name string, args ...string) op.Element {
 		o := op.Element{Key: key, Name: []byte(name)}
 		for _, arg := range args {
@@ -403,21 +411,26 @@ func TestAHashEndsWithItsLastField(t *testing.T) {
 		}
 		return o
 	}
-	exists := func(now int64) bool { return f.Read(op.Stat{Key: key}, now, nil).Found }
-	do(t, f, 1000, change("hset", "a", "1", "b", "2"), change("hpexpire", "50", "fields", "1", "a"))
+	exists := func(now int64) bool { return Read(f, op.Stat{Key: key}, now, nil).Found }
+	Do(t, f, 1000, change("hset", "a", "1", "b", "2"), change("hpexpire", "50", "fields", "1", "a"))
 	if !exists(5000) {
 		t.Error("a hash has ended with one of its fields")
 	}
-	do(t, f, 1000, change("hpexpire", "100", "fields", "1", "b"))
+	Do(t, f, 1000, change("hpexpire", "100", "fields", "1", "b"))
 	if !exists(1099) || exists(1100) {
 		t.Error("want a hash that ends with its last field")
 	}
-	do(t, f, 1000, change("hset", "c", "3"))
+	Do(t, f, 1000, change("hset", "c", "3"))
 	if !exists(5000) {
 		t.Error("a hash has ended before its new field")
 	}
-	do(t, f, 1000, op.Expire{Key: key, TTL: 500}, change("hpexpire", "5000", "fields", "1", "c"))
+	Do(t, f, 1000, op.Expire{Key: key, TTL: 500}, change("hpexpire", "5000", "fields", "1", "c"))
 	if !exists(1499) || exists(1500) {
 		t.Error("want a hash that ends when it was told to")
 	}
+}
+
+func recordsSum(f *raftfsm.FSM) uint64 {
+	sum, _ := f.State().Records().Sum()
+	return sum
 }

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -10,11 +10,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
-
-func withCompact(compact bool) op.GroupSettings {
-	return op.GroupSettings{MaxBytes: 1 << 30, Epoch: 1, Corrected: true, LikeRedis: true, DensePages: true, Routine: true, Compact: compact}
-}
 
 // smallCommands are like pageCommands. They mostly leave their collections small.
 var smallCommands = strings.Split("h hset % # % %,h hset # #,h hincrby % #,h hdel % %,h hgetall,h hscan 0 5,h hscan 999999999 5,"+
@@ -25,18 +23,18 @@ var smallCommands = strings.Split("h hset % # % %,h hset # #,h hincrby % #,h hde
 func TestCompactCollectionsChangeNoAnswer(t *testing.T) {
 	t.Parallel()
 	for _, upgradeAt := range []int64{0, 1500} {
-		plain, compact := New(Config{Settings: withCompact(false)}), New(Config{Settings: withCompact(false)})
+		plain, compact := raftfsm.New(raftfsm.Config{Settings: WithCompact(false)}), raftfsm.New(raftfsm.Config{Settings: WithCompact(false)})
 		random := rand.New(rand.NewPCG(4, uint64(upgradeAt)))
 		smaller := 0
 		for i := range int64(5000) {
 			now, e := 1+i/4, drawCommand(random, smallCommands)
 			if i == upgradeAt {
-				settings := withCompact(true)
+				settings := WithCompact(true)
 				settings.Epoch++
-				do(t, compact, now, op.Configure{Settings: settings})
+				Do(t, compact, now, op.Configure{Settings: settings})
 			}
 			if i%1700 == 0 {
-				compact = restored(t, persist(t, takeSnapshot(t, compact)))
+				compact = Restored(t, Persist(t, TakeSnapshot(t, compact)))
 			}
 			o, _ := op.OnElements(e.Key, string(e.Name), e.Args, e.Seed)
 			write := op.Write(op.Series{Ops: []op.Op{o}})
@@ -46,15 +44,15 @@ func TestCompactCollectionsChangeNoAnswer(t *testing.T) {
 			case n < 40:
 				write = op.Txn{Then: []op.Op{o}}
 			}
-			answer := func(f *FSM) []byte {
-				res := do(t, f, now, write)[0].Results[0]
+			answer := func(f *raftfsm.FSM) []byte {
+				res := Do(t, f, now, write)[0].Results[0]
 				res.Version = 0 // each stored page takes one
 				return res.AppendTo(nil)
 			}
 			if got, want := answer(compact), answer(plain); !bytes.Equal(got, want) {
 				t.Fatalf("command %d, %s %q: %q; want %q", i, e.Name, e.Args, got, want)
 			}
-			if compact.state.evictor.usage().Total() < plain.state.evictor.usage().Total() {
+			if compact.State().Meter().Usage().Total() < plain.State().Meter().Usage().Total() {
 				smaller++
 			}
 		}
@@ -80,16 +78,16 @@ func TestCollectionsNeedLittleMoreRoomThanInRedis(t *testing.T) {
 		{"rpush", func(i int) string { return fmt.Sprint("member:", i) }, sizes{137, 1082, 158430}, sizes{127, 1340, 131836}},
 		{"xadd", func(i int) string { return fmt.Sprintf("%d-0 field value:%d", 1700000000000+7*int64(i), i) }, sizes{292, 2244, 182002}, sizes{4400, 4401, 257692}},
 	} {
-		f := New(Config{Settings: withCompact(true)})
+		f := raftfsm.New(raftfsm.Config{Settings: WithCompact(true)})
 		var got sizes
 		added := 0
 		for i, elements := range []int{5, 100, 10_000} {
 			var writes []op.Write
 			for ; added < elements; added++ {
-				writes = append(writes, element("key:000000000001", shape.command, strings.Fields(shape.args(added))...))
+				writes = append(writes, Element("key:000000000001", shape.command, strings.Fields(shape.args(added))...))
 			}
-			do(t, f, 1, writes...)
-			got[i] = f.state.evictor.usage().Total()
+			Do(t, f, 1, writes...)
+			got[i] = f.State().Meter().Usage().Total()
 			if 3*got[i] > 4*shape.redis[i] {
 				t.Errorf("%s %s, %d elements: %d bytes; want at most 4/3 of %d", shape.command, shape.args(0), elements, got[i], shape.redis[i])
 			}
@@ -103,9 +101,9 @@ func TestCollectionsNeedLittleMoreRoomThanInRedis(t *testing.T) {
 func TestARestoreOfInlineCollectionsNeedsTheirLevel(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"hset", "sadd", "zadd", "rpush"} {
-		f, key := New(Config{Settings: withCompact(true)}), []byte("k")
-		do(t, f, 1, element("k", name, "1", "a"))
-		rec, _ := f.state.Peek(key)
+		f, key := raftfsm.New(raftfsm.Config{Settings: WithCompact(true)}), []byte("k")
+		Do(t, f, 1, Element("k", name, "1", "a"))
+		rec, _ := f.State().Peek(key)
 		refill := op.Refill{Restore: 1, Adopt: op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{{Key: key, Record: rec}}}}
 		for level := uint64(op.Corrections); level <= op.Compact; level++ {
 			if err := op.Check(refill, op.Limits{Features: level}); (err == nil) != (level == op.Compact) {
@@ -118,7 +116,7 @@ func TestARestoreOfInlineCollectionsNeedsTheirLevel(t *testing.T) {
 // TestInlineCollectionsKeepTheirBytes is TestCommandsKeepTheirPagesAndVersions for small collections.
 func TestInlineCollectionsKeepTheirBytes(t *testing.T) {
 	t.Parallel()
-	f, random := New(Config{Settings: withCompact(true)}), rand.New(rand.NewPCG(1, 2))
+	f, random := raftfsm.New(raftfsm.Config{Settings: WithCompact(true)}), rand.New(rand.NewPCG(1, 2))
 	commands := append([]string{"s spop", "z zadd -0.5 % 1e30 % -9007199254740993 %", "l lset % -9223372036854775808"}, smallCommands...)
 	sum := xxhash.New()
 	for now := range int64(3000) {
@@ -127,7 +125,7 @@ func TestInlineCollectionsKeepTheirBytes(t *testing.T) {
 		if random.IntN(300) == 0 {
 			o = op.Delete{Key: e.Key}
 		}
-		res := do(t, f, now+1, op.Series{Ops: []op.Op{o}})[0]
+		res := Do(t, f, now+1, op.Series{Ops: []op.Op{o}})[0]
 		fmt.Fprint(sum, res.AppendTo(nil), f.Mark().Digest)
 	}
 	if got, want := sum.Sum64(), uint64(0x43686f382f79f5d9); got != want {

@@ -1,187 +1,33 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
-	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
-	"github.com/ringraft/ringraft/integration/testkit/samples"
-	"github.com/ringraft/ringraft/internal/data/compressed"
 	"github.com/ringraft/ringraft/internal/op"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
-
-func storeDictionary(d *compressed.Dictionary) op.Write {
-	return op.StoreDictionary{Dictionary: d.Encoded()}
-}
-
-func compressedSet(d *compressed.Dictionary, key string, length int) op.Write {
-	return compressWith(d, op.Set{Key: []byte(key), Value: cachevalue.Model(0).Value(1000, length)})
-}
-
-// statusOf returns "current", "retired" or "gone".
-func statusOf(f *FSM, d *compressed.Dictionary) string {
-	for _, s := range f.Dictionaries() {
-		if s.Dictionary.ID() == d.ID() {
-			return map[bool]string{false: "current", true: "retired"}[s.Retired]
-		}
-	}
-	return "gone"
-}
-
-func TestADictionaryStaysWhileItIsNeeded(t *testing.T) {
-	t.Parallel()
-	f, all := newFSM(), testDictionaries()
-	first, retire := all[0], op.RetireDictionary{ID: all[0].ID()}
-	attempt := op.Attempt{ID: samples.TxnID(1), Number: 1, Deadline: 2000}
-	prepare := compressWith(first, op.Prepare{Attempt: attempt, Ops: []op.Op{op.Set{Key: []byte("k"), Value: cachevalue.Model(0).Value(1000, 500)}}})
-	for i, step := range []struct {
-		do   op.Write
-		want string // of all dictionaries
-	}{
-		{storeDictionary(first), "current gone gone"},
-		{storeDictionary(all[2]), "current gone current"},
-		{prepare, "current gone current"},
-		{storeDictionary(all[1]), "retired current current"},
-		{retire, "retired current current"},
-		{op.Finish{Attempt: attempt, Commit: true}, "retired current current"},
-		{retire, "retired current current"},
-		{flushOf(1, 0), "retired retired current"},
-		{retire, "retired retired current"},
-		{op.Sweep{Limit: 1 << 20}, "retired retired current"},
-		{retire, "gone retired current"},
-	} {
-		res := do(t, f, 1000, step.do)[0]
-		got := fmt.Sprint(statusOf(f, all[0]), " ", statusOf(f, all[1]), " ", statusOf(f, all[2]))
-		if res.Err != nil || got != step.want {
-			t.Fatalf("step %d, %s: %s, error %v; want %s", i, step.do.Code(), got, res.Err, step.want)
-		}
-	}
-}
-
-func TestDictionariesKeepToTheirShare(t *testing.T) {
-	t.Parallel()
-	f := limited(1 << 20)
-	content := testDictionaries()[0].Encoded()[1:]
-	for tenant := 0; ; tenant++ {
-		encoded := append(fmt.Appendf(nil, "\x04%04d", tenant), content...)
-		err := do(t, f, 1, op.StoreDictionary{Dictionary: encoded})[0].Err
-		if f.Stats().Bytes > leastDictionaryRoom+1<<10 || err != nil && (!err.Is(op.ErrOutOfMemory) || tenant < 10) {
-			t.Fatalf("dictionary %d: %d bytes, error %v", tenant, f.Stats().Bytes, err)
-		}
-		if err != nil {
-			return
-		}
-	}
-}
-
-func TestOnlyALeaderCompresses(t *testing.T) {
-	t.Parallel()
-	key, value := []byte("k"), cachevalue.Model(0).Value(1000, 5000)
-	plain := op.Set{Key: key, Value: value}
-	limits := op.Limits{MaxValue: 1 << 20}
-	for _, o := range []op.Write{
-		plain, op.MSet{Pairs: []op.Pair{{Key: key, Value: value}}}, op.Series{Ops: []op.Op{plain}}, op.Txn{Then: []op.Op{plain}},
-		op.Fenced{Name: key, Token: 1, Op: plain}, op.Replace{Key: key, Image: op.ImageOf(emptyView{}, key, op.Record{Value: value})},
-		op.Once{Key: []byte("once"), Mark: make([]byte, op.MarkSize), TTL: 1, Txn: op.Txn{Else: []op.Op{plain}}},
-	} {
-		encoded := op.Append(nil, compressWith(nil, o))
-		sent, err := op.Decode(encoded)
-		if err != nil || len(encoded) > len(value)/2 {
-			t.Fatalf("%s has %d bytes in the log, error %v", o.Code(), len(encoded), err)
-		}
-		if before, after := op.Check(o, limits), op.Check(sent, limits); before != nil || after == nil {
-			t.Errorf("%s: the plain one gets %v, and the compressed one %v", o.Code(), before, after)
-		}
-	}
-}
-
-// damage breaks the frame of a compressed value in memory.
-func damage(f *FSM, key string) {
-	rs := &f.state.records
-	it, _ := rs.cache.Get(op.SlotOf([]byte(key)), []byte(key))
-	it.Value = bytes.Clone(it.Value[:len(it.Value)-3])
-	rs.cache.Put(op.SlotOf([]byte(key)), []byte(key), it)
-}
-
-func TestADamagedValueIsADamagedReplica(t *testing.T) {
-	t.Parallel()
-	for _, length := range []int{2000, 20_000, 200_000} {
-		reports := 0
-		f := New(Config{Settings: currentSettings(1 << 30), OnCorrupt: func(error) { reports++ }})
-		do(t, f, 1, compressedSet(nil, "k", length))
-		damage(f, "k")
-		key := []byte("k")
-		for _, o := range []op.Read{op.Stat{Key: key}, op.MStat{Keys: [][]byte{key}}, op.Scan{Cursor: op.ScanCursor(0, nil), Last: op.Slots - 1, Limit: 9}} {
-			if res := f.Read(o, 1, nil); res.Err != nil || reports > 0 {
-				t.Fatalf("%s decodes the value: %v", o.Code(), res.Err)
-			}
-		}
-		do(t, f, 1, op.Expire{Key: key, TTL: 1000}, op.Set{Key: key, Cond: op.Cond{Kind: op.CondAbsent}})
-
-		var lookups Lookups
-		lookups.Add(f, &op.Lookup{Slot: op.SlotOf(key), Key: key}, nil)
-		answered := lookups.Read(1, func(int, *op.Result) bool { return true })
-		shown, _ := f.View(key, 1, nil, func(v op.View) { v.Lookup(key) })
-		if res := get(f, "k", 1); !res.Err.Is(op.ErrUnavailable) || answered > 0 || shown || reports != 2 {
-			t.Errorf("%d bytes: a GET has %v, a burst %d answers, a view is shown: %t, %d reports", length, res.Err, answered, shown, reports)
-		}
-		answer := f.Apply(commandLog(f.Applied()+1, entryOf(1, nil, op.Splice{Key: key, At: op.AtEnd, Part: key, Max: 1 << 20})))
-		if _, halted := answer.(error); !halted {
-			t.Errorf("%d bytes: an APPEND gives %+v, want a halt", length, answer)
-		}
-	}
-}
-
-func TestASnapshotWithoutItsDictionaryIsRefused(t *testing.T) {
-	t.Parallel()
-	f, d := newFSM(), testDictionaries()[0]
-	do(t, f, 1, storeDictionary(d), compressedSet(d, "k", 500), op.Delete{Key: op.DictionaryKey(d.ID())})
-	snapshot := persist(t, takeSnapshot(t, f))
-	_, backupErr := Read(bytes.NewReader(snapshot), nil)
-	for _, err := range []error{restore(newFSM(), snapshot), backupErr} {
-		if err == nil || !strings.Contains(err.Error(), "dictionary") {
-			t.Errorf("the error is %v, want one that names the dictionary", err)
-		}
-	}
-}
 
 func TestARestoreTakesNoValueThatItCannotRead(t *testing.T) {
 	t.Parallel()
-	source, d := newFSM(), testDictionaries()[0]
-	do(t, source, 1, storeDictionary(d), compressedSet(d, "k", 500))
+	source, d := NewFSM(), TestDictionaries()[0]
+	Do(t, source, 1, StoreDictionary(d), CompressedSet(d, "k", 500))
 	whole := refillsOf(t, source, 9)[1].(op.Refill)
 	alone, damaged := whole, whole
 	alone.Records = whole.Records[1:]
 	damaged.Records = []op.Adopted{whole.Records[0], whole.Records[1]}
 	damaged.Records[1].Value = damaged.Records[1].Value[:30]
 
-	w := newTwins(currentSettings(20_000))
-	w.do(t, 1, set("old", strings.Repeat("v", 19_500))) // so one twin reads the records from its log
-	results := w.do(t, 1, alone, damaged, whole, op.Suspend{Restore: 9})
+	w := NewTwins(CurrentSettings(20_000))
+	w.Do(t, 1, Set("old", strings.Repeat("v", 19_500))) // so one twin reads the records from its log
+	results := w.Do(t, 1, alone, damaged, whole, op.Suspend{Restore: 9})
 	if results[0].Err == nil || results[1].Err == nil || results[2].Err != nil {
 		t.Fatalf("without the dictionary: %v; damaged: %v; whole: %v", results[0].Err, results[1].Err, results[2].Err)
 	}
-	w.do(t, 1, op.EndRestore{Restore: 9, Done: true})
-	got, want := get(restored(t, persist(t, takeSnapshot(t, w.logged))), "k", 1), get(source, "k", 1)
-	if w.reread == 0 || !bytes.Equal(got.Value, want.Value) || got.Version != want.Version {
-		t.Errorf("%d entries were read again, and the key has version %d and %q", w.reread, got.Version, got.Value)
+	w.Do(t, 1, op.EndRestore{Restore: 9, Done: true})
+	got, want := Get(Restored(t, Persist(t, TakeSnapshot(t, w.Logged))), "k", 1), Get(source, "k", 1)
+	if w.Reread == 0 || !bytes.Equal(got.Value, want.Value) || got.Version != want.Version {
+		t.Errorf("%d entries were read again, and the key has version %d and %q", w.Reread, got.Version, got.Value)
 	}
-}
-
-func TestALongValueIsDecodedOnceForManyReadsOfItsParts(t *testing.T) {
-	t.Parallel()
-	f := newFSM()
-	do(t, f, 1, compressedSet(nil, "k", 1<<20))
-	decoded := func() *longValue {
-		f.Read(op.GetRange{Key: []byte("k"), Start: 0, End: 20_000}, 1, nil)
-		return f.state.records.lastLong.Load()
-	}
-	for range 10 { // a collection in between drops the value
-		if first, second := decoded(), decoded(); first != nil && first == second {
-			return
-		}
-	}
-	t.Error("each read decodes the value")
 }

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"math"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // TestConditions are judged against what lives, in the group's time, and an answer to
@@ -48,12 +49,12 @@ func TestConditions(t *testing.T) {
 					op.Set{Key: key, Value: []byte("7"), Cond: cond}, op.Delete{Key: key, Cond: cond},
 					op.Expire{Key: key, TTL: 9, Cond: cond}, op.Add{Key: key, Delta: 1, Cond: cond},
 				} {
-					f := newFSM()
-					do(t, f, 0, op.Set{Key: []byte("gone"), Value: []byte("5"), TTL: 50}, set("k", "1"),
-						op.Set{Key: []byte("k"), Value: []byte("5"), TTL: 100}, set("e", ""))
-					do(t, f, 60)
-					is, before := get(f, tc.key, 0), f.Mark().Digest
-					res := do(t, f, 60, o)[0]
+					f := NewFSM()
+					Do(t, f, 0, op.Set{Key: []byte("gone"), Value: []byte("5"), TTL: 50}, Set("k", "1"),
+						op.Set{Key: []byte("k"), Value: []byte("5"), TTL: 100}, Set("e", ""))
+					Do(t, f, 60)
+					is, before := Get(f, tc.key, 0), f.Mark().Digest
+					res := Do(t, f, 60, o)[0]
 					if res.Unmet == tc.holds {
 						t.Errorf("%s: %+v, want unmet: %v", o.Code(), res, !tc.holds)
 					}
@@ -64,11 +65,11 @@ func TestConditions(t *testing.T) {
 					if show {
 						want.Value = is.Value
 					}
-					if !sameResults([]op.Result{res}, []op.Result{want}) {
+					if !SameResults([]op.Result{res}, []op.Result{want}) {
 						t.Errorf("%s: %+v, want %+v", o.Code(), res, want)
 					}
 					if f.Mark().Digest != before {
-						t.Errorf("%s: unmet, but the state is\n%s", o.Code(), dump(f))
+						t.Errorf("%s: unmet, but the state is\n%s", o.Code(), Dump(f))
 					}
 				}
 			}
@@ -122,16 +123,16 @@ func TestAddWithinBounds(t *testing.T) {
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
-			f := newFSM()
-			do(t, f, 0, set("n", strconv.FormatInt(tc.from, 10)))
-			res := do(t, f, 0, op.Add{Key: []byte("n"), Delta: tc.delta, Min: tc.min, Max: tc.max, Clamp: tc.clamp})[0]
+			f := NewFSM()
+			Do(t, f, 0, Set("n", strconv.FormatInt(tc.from, 10)))
+			res := Do(t, f, 0, op.Add{Key: []byte("n"), Delta: tc.delta, Min: tc.min, Max: tc.max, Clamp: tc.clamp})[0]
 			if res.Unmet != (tc.outcome == unmet) || (res.Err != nil) != (tc.outcome == refused) {
 				t.Errorf("%+v, want outcome %d", res, tc.outcome)
 			}
 			if tc.outcome != refused && res.Number != tc.to {
 				t.Errorf("number %d, want %d", res.Number, tc.to)
 			}
-			if got := string(get(f, "n", 0).Value); got != strconv.FormatInt(tc.to, 10) {
+			if got := string(Get(f, "n", 0).Value); got != strconv.FormatInt(tc.to, 10) {
 				t.Errorf("%s stands there, want %d", got, tc.to)
 			}
 		})
@@ -141,12 +142,12 @@ func TestAddWithinBounds(t *testing.T) {
 func TestOnlyCanonicalIntegersAreAdded(t *testing.T) {
 	t.Parallel()
 	for _, value := range []string{"", " 1", "1 ", "+1", "01", "-0", "1.0", "1e3", "0x1", "9223372036854775808", "-9223372036854775809", "-", "١"} {
-		f := newFSM()
-		do(t, f, 0, set("n", value))
-		if res := do(t, f, 0, op.Add{Key: []byte("n"), Delta: 1})[0]; res.Err == nil || res.Err.Kind != op.KindConflict || res.Err.Field != "value" {
+		f := NewFSM()
+		Do(t, f, 0, Set("n", value))
+		if res := Do(t, f, 0, op.Add{Key: []byte("n"), Delta: 1})[0]; res.Err == nil || res.Err.Kind != op.KindConflict || res.Err.Field != "value" {
 			t.Errorf("%q: %+v, want a conflict that names value", value, res)
 		}
-		if got := get(f, "n", 0); string(got.Value) != value || got.Version != 1 {
+		if got := Get(f, "n", 0); string(got.Value) != value || got.Version != 1 {
 			t.Errorf("%q became %q", value, got.Value)
 		}
 	}

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 func withDensePages(dense bool) op.GroupSettings {
@@ -25,21 +27,21 @@ var denseCommands = strings.Split("l rpush % % % % % % % # #,l lpush % % % % % %
 func TestDensePagesChangeNoAnswer(t *testing.T) {
 	t.Parallel()
 	for _, upgradeAt := range []int64{0, 2000} {
-		plain, dense := New(Config{Settings: withDensePages(false)}), New(Config{Settings: withDensePages(false)})
+		plain, dense := raftfsm.New(raftfsm.Config{Settings: withDensePages(false)}), raftfsm.New(raftfsm.Config{Settings: withDensePages(false)})
 		random := rand.New(rand.NewPCG(3, uint64(upgradeAt)))
 		for i := range int64(5000) {
 			now, e := 1+i/4, drawCommand(random, denseCommands)
 			if i == upgradeAt {
 				settings := withDensePages(true)
 				settings.Epoch++
-				do(t, dense, now, op.Configure{Settings: settings})
+				Do(t, dense, now, op.Configure{Settings: settings})
 			}
 			if i%1500 == 0 {
-				dense = restored(t, persist(t, takeSnapshot(t, dense)))
+				dense = Restored(t, Persist(t, TakeSnapshot(t, dense)))
 			}
 			o, _ := op.OnElements(e.Key, string(e.Name), e.Args, e.Seed)
-			answer := func(f *FSM) []byte {
-				res := do(t, f, now, op.Series{Ops: []op.Op{o}})[0].Results[0]
+			answer := func(f *raftfsm.FSM) []byte {
+				res := Do(t, f, now, op.Series{Ops: []op.Op{o}})[0].Results[0]
 				res.Version = 0 // each stored page takes one
 				return res.AppendTo(nil)
 			}
@@ -47,7 +49,7 @@ func TestDensePagesChangeNoAnswer(t *testing.T) {
 				t.Fatalf("command %d, %s %q: %q; want %q", i, e.Name, e.Args, got, want)
 			}
 		}
-		if got, was := dense.state.evictor.usage().Total(), plain.state.evictor.usage().Total(); got >= was {
+		if got, was := dense.State().Meter().Usage().Total(), plain.State().Meter().Usage().Total(); got >= was {
 			t.Errorf("upgrade at %d: %d bytes; want less than %d", upgradeAt, got, was)
 		}
 	}
@@ -57,12 +59,12 @@ func TestDensePagesAddFewBytesToAnElement(t *testing.T) {
 	t.Parallel()
 	const elements = 5000
 	for command, most := range map[string]int64{"rpush $": 15 + 5, "lpush $": 15 + 5, "xadd * event $": 15 + 9, "xadd * first $ second $": 30 + 12} {
-		f := New(Config{Settings: withDensePages(true)})
+		f := raftfsm.New(raftfsm.Config{Settings: withDensePages(true)})
 		for i := range int64(elements) {
 			words := strings.Fields(strings.ReplaceAll(command, "$", fmt.Sprintf("%015d", i)))
-			do(t, f, 1+i/3, element("k", words[0], words[1:]...))
+			Do(t, f, 1+i/3, Element("k", words[0], words[1:]...))
 		}
-		if got := f.state.evictor.usage().Total() / elements; got > most {
+		if got := f.State().Meter().Usage().Total() / elements; got > most {
 			t.Errorf("%s: %d bytes each; want at most %d", command, got, most)
 		}
 	}
@@ -71,9 +73,9 @@ func TestDensePagesAddFewBytesToAnElement(t *testing.T) {
 func TestARestoreNeedsTheLevelOfItsCollections(t *testing.T) {
 	t.Parallel()
 	for name, since := range map[string]uint64{"zadd": op.Corrections, "sadd": op.LikeRedis, "hset": op.DensePages, "rpush": op.DensePages} {
-		f, key := New(Config{Settings: withDensePages(true)}), []byte("k")
-		do(t, f, 1, element("k", name, "1", "a"))
-		rec, _ := f.state.Peek(key)
+		f, key := raftfsm.New(raftfsm.Config{Settings: withDensePages(true)}), []byte("k")
+		Do(t, f, 1, Element("k", name, "1", "a"))
+		rec, _ := f.State().Peek(key)
 		refill := op.Refill{Restore: 1, Adopt: op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{{Key: key, Record: rec}}}}
 		for level := uint64(op.Corrections); level <= op.DensePages; level++ {
 			if err := op.Check(refill, op.Limits{Features: level}); (err == nil) != (level >= since) {

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -6,11 +6,12 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 func TestAnEditThatDoesNotFitChangesNothing(t *testing.T) {
-	f, key, list := newFSM(), []byte("k"), pushKilos("list", 1)
-	results := do(t, f, 1, set("k", "value"), list)
+	f, key, list := NewFSM(), []byte("k"), PushKilos("list", 1)
+	results := Do(t, f, 1, Set("k", "value"), list)
 	base, before := results[0].Version, f.Mark().Digest
 	for name, o := range map[string]op.Edit{
 		"another version":       {Key: key, Base: base + 1, Length: 5},
@@ -22,8 +23,8 @@ func TestAnEditThatDoesNotFitChangesNothing(t *testing.T) {
 		"bytes behind the end":  {Key: key, Base: base, Length: 5, Extents: []op.Extent{{At: 4, Bytes: []byte("xx")}}},
 		"bytes before the head": {Key: key, Base: base, Length: 5, Extents: []op.Extent{{At: -1, Bytes: []byte("x")}}},
 	} {
-		for _, write := range []op.Write{o, op.Txn{Then: []op.Op{set("other", "v"), o}}} {
-			if res := do(t, f, 1, write)[0]; !res.Err.Is(op.ErrRefused) || f.Mark().Digest != before {
+		for _, write := range []op.Write{o, op.Txn{Then: []op.Op{Set("other", "v"), o}}} {
+			if res := Do(t, f, 1, write)[0]; !res.Err.Is(op.ErrRefused) || f.Mark().Digest != before {
 				t.Errorf("%s in %s: %v; the state has changed: %v", name, write.Code(), res.Err, f.Mark().Digest != before)
 			}
 		}
@@ -32,7 +33,7 @@ func TestAnEditThatDoesNotFitChangesNothing(t *testing.T) {
 
 // TestAnEditLeavesTheStateOfASet, and does not write over a value that a reader still has.
 func TestAnEditLeavesTheStateOfASet(t *testing.T) {
-	edited, replaced, key := newFSM(), newFSM(), []byte("k")
+	edited, replaced, key := NewFSM(), NewFSM(), []byte("k")
 	var value []byte
 	for i, o := range []op.Edit{
 		{Length: 5000, Extents: []op.Extent{{At: 9, Bytes: []byte("a")}}, TTL: 9000},
@@ -41,15 +42,15 @@ func TestAnEditLeavesTheStateOfASet(t *testing.T) {
 		{Length: 2*lru.Lasting + 9, Extents: []op.Extent{{At: 9, Bytes: []byte("d")}, {At: 7000, Bytes: []byte("e")}}, TTL: 5, Deadline: 700},
 		{Length: 2*lru.Lasting + 9, Protect: true},
 	} {
-		read := get(edited, "k", 1)
+		read := Get(edited, "k", 1)
 		next := make([]byte, o.Length)
 		copy(next, value)
 		for _, x := range o.Extents {
 			copy(next[x.At:], x.Bytes)
 		}
 		o.Key, o.Base = key, read.Version
-		do(t, edited, 1, o)
-		do(t, replaced, 1, op.Set{Key: key, Value: next, TTL: o.TTL, Deadline: o.Deadline, KeepTTL: o.KeepTTL, Protect: o.Protect, Sticky: o.Sticky})
+		Do(t, edited, 1, o)
+		Do(t, replaced, 1, op.Set{Key: key, Value: next, TTL: o.TTL, Deadline: o.Deadline, KeepTTL: o.KeepTTL, Protect: o.Protect, Sticky: o.Sticky})
 		if got, want := edited.Mark().Digest, replaced.Mark().Digest; got != want {
 			t.Errorf("step %d: digest %x, want %x", i, got, want)
 		}

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -13,6 +13,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // reader follows a feed and rebuilds the records from its events.
@@ -22,9 +24,9 @@ type reader struct {
 }
 
 // follow takes the next events, at most limit, and returns false if some are gone.
-func (r *reader) follow(t failer, f *FSM, limit int) bool {
+func (r *reader) follow(t Failer, f *raftfsm.FSM, limit int) bool {
 	t.Helper()
-	res := f.Read(op.Follow{Prefix: true, From: r.at, Limit: limit}, 0, nil)
+	res := Read(f, op.Follow{Prefix: true, From: r.at, Limit: limit}, 0, nil)
 	if res.Unmet {
 		return false
 	}
@@ -59,7 +61,7 @@ func (r *reader) follow(t failer, f *FSM, limit int) bool {
 func TestEventsRebuildTheState(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		replicas := []*FSM{limited(4000), limited(4000)} // so records are evicted
+		replicas := []*raftfsm.FSM{Limited(4000), Limited(4000)} // so records are evicted
 		r := &reader{at: op.Cursor{Index: 1}, records: map[string]string{}}
 		now := int64(1000)
 		key := rapid.SampledFrom([]string{"a", "b", "c", "d", "e", "f"})
@@ -77,15 +79,15 @@ func TestEventsRebuildTheState(t *testing.T) {
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"write": func(t *rapid.T) {
-				entry := entryOf(now, nil, rapid.SliceOfN(rapid.Custom(write), 1, 4).Draw(t, "entry")...)
+				entry := EntryOf(now, nil, rapid.SliceOfN(rapid.Custom(write), 1, 4).Draw(t, "entry")...)
 				for _, f := range replicas {
-					applyEntry(t, f, entry)
+					ApplyEntry(t, f, entry)
 				}
 			},
 			"sweep": func(t *rapid.T) {
 				now += 40
 				for _, f := range replicas {
-					do(t, f, now, op.Sweep{Limit: 2})
+					Do(t, f, now, op.Sweep{Limit: 2})
 				}
 			},
 			"read": func(t *rapid.T) {
@@ -100,7 +102,7 @@ func TestEventsRebuildTheState(t *testing.T) {
 		}
 		want := map[string]string{}
 		for slot := range uint16(op.Slots) {
-			for _, it := range items(replicas[0].state.records.cache, slot) {
+			for _, it := range Items(CacheOf(replicas[0].State()), slot) {
 				if op.KindOf(it.Key) == op.ValueKind {
 					want[string(it.Key)] = string(it.Value)
 				}
@@ -114,13 +116,13 @@ func TestEventsRebuildTheState(t *testing.T) {
 
 func TestEventsThatAreGoneAreSaidToBe(t *testing.T) {
 	t.Parallel()
-	f := New(Config{FeedBytes: 1})
+	f := raftfsm.New(raftfsm.Config{FeedBytes: 1})
 	first := op.Cursor{Index: 1}
 	value := bytes.Repeat([]byte("v"), 1000)
 	for i := range 400 {
-		do(t, f, 1, op.Set{Key: fmt.Appendf(nil, "k%d", i), Value: value})
+		Do(t, f, 1, op.Set{Key: fmt.Appendf(nil, "k%d", i), Value: value})
 	}
-	res := f.Read(op.Follow{Prefix: true, From: first, Limit: 10}, 0, nil)
+	res := Read(f, op.Follow{Prefix: true, From: first, Limit: 10}, 0, nil)
 	if !res.Unmet || len(res.Detail) > 0 {
 		t.Fatalf("%d bytes of events, gone: %v; want them gone", len(res.Detail), res.Unmet)
 	}
@@ -128,26 +130,26 @@ func TestEventsThatAreGoneAreSaidToBe(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	res = f.Read(op.Follow{Prefix: true, From: oldest, Limit: 10}, 0, nil)
+	res = Read(f, op.Follow{Prefix: true, From: oldest, Limit: 10}, 0, nil)
 	if events, err := op.DecodeEvents(res.Detail); err != nil || len(events) != 10 || events[0].At != oldest || !res.Found {
 		t.Errorf("%d events from the oldest cursor, %v, more: %v", len(events), err, res.Found)
 	}
 	const leastFeed = 128 << 10
-	if size := f.state.records.feed.HeldBytes(); size > 2*leastFeed {
+	if size := f.State().Records().Observers().Feed().HeldBytes(); size > 2*leastFeed {
 		t.Errorf("the feed has %d bytes, and its limit is %d", size, leastFeed)
 	}
-	behind, woken := limited(1<<40), make(chan bool, 1)
-	do(t, behind, 1, set("k", "1"))
+	behind, woken := Limited(1<<40), make(chan bool, 1)
+	Do(t, behind, 1, Set("k", "1"))
 	behind.Await(op.Follow{Prefix: true, From: op.Cursor{Index: behind.Applied() + 1}, Limit: 10}, 1, func() { woken <- true })
-	if err := restore(behind, persist(t, takeSnapshot(t, f))); err != nil {
+	if err := Restore(behind, Persist(t, TakeSnapshot(t, f))); err != nil {
 		t.Fatal(err)
 	}
-	if res := behind.Read(op.Follow{Prefix: true, From: first, Limit: 10}, 0, nil); !res.Unmet {
+	if res := Read(behind, op.Follow{Prefix: true, From: first, Limit: 10}, 0, nil); !res.Unmet {
 		t.Error("a replica that got a snapshot has events from before it")
 	}
 	<-woken
 	ahead := op.Cursor{Index: f.Applied() + 50}
-	if res := f.Read(op.Follow{Prefix: true, From: ahead, Limit: 10}, 0, nil); res.Unmet || !bytes.Equal(res.Next, ahead.Append(nil)) {
+	if res := Read(f, op.Follow{Prefix: true, From: ahead, Limit: 10}, 0, nil); res.Unmet || !bytes.Equal(res.Next, ahead.Append(nil)) {
 		t.Errorf("a cursor from the future: %+v; want to wait for it", res)
 	}
 }
@@ -155,12 +157,12 @@ func TestEventsThatAreGoneAreSaidToBe(t *testing.T) {
 // TestAWatchOfALongFeedGoesOn: whoever has the newest event gets the next one with one question, however many came before.
 func TestAWatchOfALongFeedGoesOn(t *testing.T) {
 	t.Parallel()
-	f := New(Config{FeedBytes: 64 << 20})
+	f := raftfsm.New(raftfsm.Config{FeedBytes: 64 << 20})
 	value := bytes.Repeat([]byte("v"), op.EventValue)
 	for i := range 1000 { // 1 MiB
 		at := op.Cursor{Index: f.Applied() + 1}
-		do(t, f, 1, op.Set{Key: fmt.Appendf(nil, "k%d", i), Value: value})
-		res := f.Read(op.Follow{Prefix: true, From: at, Limit: 10}, 0, nil)
+		Do(t, f, 1, op.Set{Key: fmt.Appendf(nil, "k%d", i), Value: value})
+		res := Read(f, op.Follow{Prefix: true, From: at, Limit: 10}, 0, nil)
 		events, err := op.DecodeEvents(res.Detail)
 		if next := (op.Cursor{Index: f.Applied() + 1}); err != nil || len(events) != 1 || !bytes.Equal(res.Next, next.Append(nil)) || res.Found {
 			t.Fatalf("after %d events: %d events, next %x, more %v, %v; want the new one, and then %v", i, len(events), res.Next, res.Found, err, next)
@@ -175,18 +177,18 @@ func TestWhoeverWaitsIsWokenByItsChange(t *testing.T) {
 }
 
 func wakeByChange(t *testing.T) {
-	f := newFSM()
+	f := NewFSM()
 	now := func() op.Cursor { return op.Cursor{Index: f.Applied() + 1} }
-	do(t, f, 1, set("k", "1"))
-	first := do(t, f, 1, acquire(1, 1, true))[0].Version
-	second := do(t, f, 1, acquire(1, 1, true))[0].Version
-	third := do(t, f, 1, acquire(1, 1, true))[0].Version
+	Do(t, f, 1, Set("k", "1"))
+	first := Do(t, f, 1, acquire(1, 1, true))[0].Version
+	second := Do(t, f, 1, acquire(1, 1, true))[0].Version
+	third := Do(t, f, 1, acquire(1, 1, true))[0].Version
 	woken, long := make(chan string, 10), strings.Repeat("k", 128)
 	for name, o := range map[string]op.Awaiter{
 		"key": op.Follow{OnSlot: op.SlotOf([]byte("k")), Key: []byte("k"), From: now(), Limit: 1}, "other key": op.Follow{OnSlot: op.SlotOf([]byte("x")), Key: []byte("x"), From: now(), Limit: 1},
 		"prefix": op.Follow{Key: []byte("k"), Prefix: true, From: now(), Limit: 1}, "other prefix": op.Follow{Key: []byte("kk"), Prefix: true, From: now(), Limit: 1},
 		"long prefix": op.Follow{Key: []byte(long), Prefix: true, From: now(), Limit: 1},
-		"second":      op.Place{Name: lockName, Token: second}, "third": op.Place{Name: lockName, Token: third}, "observer": op.Holder{Name: lockName, Known: first},
+		"second":      op.Place{Name: LockName, Token: second}, "third": op.Place{Name: LockName, Token: third}, "observer": op.Holder{Name: LockName, Known: first},
 	} {
 		_, _, cancel, ready := f.Await(o, 1, func() { woken <- name })
 		if ready {
@@ -205,17 +207,17 @@ func wakeByChange(t *testing.T) {
 			t.Errorf("%q were woken, want %q", got, names)
 		}
 	}
-	do(t, f, 2, set("k", "2"))
+	Do(t, f, 2, Set("k", "2"))
 	want("key", "prefix")
-	do(t, f, 2, op.Release{Name: lockName, Token: first})
+	Do(t, f, 2, op.Release{Name: LockName, Token: first})
 	want("observer", "second")
-	do(t, f, 2, op.Release{Name: lockName, Token: second})
+	Do(t, f, 2, op.Release{Name: LockName, Token: second})
 	want("third")
-	do(t, f, 2, set("kk", "3"))
+	Do(t, f, 2, Set("kk", "3"))
 	want("other prefix")
-	do(t, f, 2, set(long+"k", "4"))
+	Do(t, f, 2, Set(long+"k", "4"))
 	want("long prefix")
-	if n := f.state.records.feed.Waits.Len(); n != 1 {
+	if n := f.State().Records().Observers().Feed().Waits.Len(); n != 1 {
 		t.Errorf("%d still wait, want 1", n)
 	}
 }
@@ -233,18 +235,18 @@ func TestEachRemovalIsOneEvent(t *testing.T) {
 		"among many":                       {[]op.Write{brief, op.MDelete{Keys: [][]byte{[]byte("k"), []byte("x")}}}, "set deleted"},
 		"in a transaction":                 {[]op.Write{brief, op.Txn{Then: []op.Op{op.Delete{Key: []byte("k")}}}}, "set deleted"},
 		"expired, and then deleted":        {[]op.Write{brief, op.Sweep{Limit: 9}, op.Sweep{Limit: 9}, op.Delete{Key: []byte("k")}}, "set expired"},
-		"expired unseen, and there again":  {[]op.Write{brief, large("x"), set("k", "2")}, "set expired set"},
-		"overwritten just before its end":  {[]op.Write{brief, set("k", "2"), op.Sweep{Limit: 9}}, "set set"},
-		"with an empty value":              {[]op.Write{brief, set("k", "")}, "set set"},
-		"evicted":                          {[]op.Write{set("k", "1"), large("a"), large("b"), large("c"), large("d"), op.Sweep{Limit: 9}}, "set evicted"},
+		"expired unseen, and there again":  {[]op.Write{brief, large("x"), Set("k", "2")}, "set expired set"},
+		"overwritten just before its end":  {[]op.Write{brief, Set("k", "2"), op.Sweep{Limit: 9}}, "set set"},
+		"with an empty value":              {[]op.Write{brief, Set("k", "")}, "set set"},
+		"evicted":                          {[]op.Write{Set("k", "1"), large("a"), large("b"), large("c"), large("d"), op.Sweep{Limit: 9}}, "set evicted"},
 		"without a ttl after it had one":   {[]op.Write{brief, op.Expire{Key: []byte("k")}, op.Sweep{Limit: 9}}, "set ttl"},
-		"expired, though it was evictable": {[]op.Write{brief, set("x", ""), large("a"), large("b"), large("c"), large("d")}, "set expired"},
+		"expired, though it was evictable": {[]op.Write{brief, Set("x", ""), large("a"), large("b"), large("c"), large("d")}, "set expired"},
 	} {
-		f := limited(3500)
+		f := Limited(3500)
 		for i, o := range test.steps {
-			do(t, f, int64(1000+60*i), o)
+			Do(t, f, int64(1000+60*i), o)
 		}
-		events, err := op.DecodeEvents(f.Read(op.Follow{Key: []byte("k"), OnSlot: op.SlotOf([]byte("k")), From: op.Cursor{Index: 1}, Limit: 10}, 0, nil).Detail)
+		events, err := op.DecodeEvents(Read(f, op.Follow{Key: []byte("k"), OnSlot: op.SlotOf([]byte("k")), From: op.Cursor{Index: 1}, Limit: 10}, 0, nil).Detail)
 		var got []string
 		for _, e := range events {
 			got = append(got, e.Why.String())
@@ -258,14 +260,14 @@ func TestEachRemovalIsOneEvent(t *testing.T) {
 // TestEventsOfCollectionsHaveNoValue: nobody could read it.
 func TestEventsOfCollectionsHaveNoValue(t *testing.T) {
 	t.Parallel()
-	f := newFSM()
-	start := f.Read(op.Follow{Prefix: true, Limit: 1}, 0, nil)
+	f := NewFSM()
+	start := Read(f, op.Follow{Prefix: true, Limit: 1}, 0, nil)
 	at, err := op.DecodeCursor(start.Next)
 	if err != nil {
 		t.Fatal(err)
 	}
-	do(t, f, 1, op.Element{Key: []byte("h"), Name: []byte("hset"), Args: [][]byte{[]byte("field"), []byte("value")}})
-	events, err := op.DecodeEvents(f.Read(op.Follow{Prefix: true, From: at, Limit: 10}, 0, nil).Detail)
+	Do(t, f, 1, op.Element{Key: []byte("h"), Name: []byte("hset"), Args: [][]byte{[]byte("field"), []byte("value")}})
+	events, err := op.DecodeEvents(Read(f, op.Follow{Prefix: true, From: at, Limit: 10}, 0, nil).Detail)
 	if err != nil || len(events) != 1 || events[0].Why != op.WhySet || !events[0].Large || events[0].Value != nil {
 		t.Errorf("%+v, %v; want one event without a value", events, err)
 	}
@@ -275,8 +277,8 @@ func TestEventsOfCollectionsHaveNoValue(t *testing.T) {
 func TestAWatchThatBeginsWithinALongEntryGetsItsEvents(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f, woken := counting(t), make(chan string, 2)
-		f.letIn = func() {
-			f.letIn = nil
+		*f.LetIn() = func() {
+			*f.LetIn() = nil
 			for _, key := range []string{"early", "unchanged"} {
 				o := op.Follow{Key: []byte(key), Prefix: true, From: op.Cursor{Index: turnsIndex}, Limit: 1}
 				if _, _, _, ready := f.Await(o, 1, func() { woken <- key }); ready {
@@ -284,7 +286,7 @@ func TestAWatchThatBeginsWithinALongEntryGetsItsEvents(t *testing.T) {
 				}
 			}
 		}
-		do(t, f, 1, append([]op.Write{set("early", "1")}, slices.Repeat([]op.Write{incr("n")}, turnLen)...)...)
+		Do(t, f, 1, append([]op.Write{Set("early", "1")}, slices.Repeat([]op.Write{Incr("n")}, turnLen)...)...)
 		synctest.Wait()
 		if n := len(woken); n != 1 || <-woken != "early" {
 			t.Errorf("%d watches were woken, want only that of the key that has changed", n)
@@ -294,27 +296,27 @@ func TestAWatchThatBeginsWithinALongEntryGetsItsEvents(t *testing.T) {
 
 func TestWritesDisplaceNoEvictionFromItsFeed(t *testing.T) {
 	t.Parallel()
-	f := limited(4000)
+	f := Limited(4000)
 	value := string(make([]byte, 900))
 	for _, key := range []string{"a", "b", "c", "d", "e", "f"} {
-		do(t, f, 1, set(key, value))
+		Do(t, f, 1, Set(key, value))
 	}
 	for range 400 {
-		do(t, f, 1, set("f", value))
+		Do(t, f, 1, Set("f", value))
 	}
 	follow := op.Follow{Prefix: true, From: op.Cursor{Index: 1}, Limit: 10}
-	if !f.Read(follow, 0, nil).Unmet {
+	if !Read(f, follow, 0, nil).Unmet {
 		t.Fatal("the feed of changes still has its first events")
 	}
 	follow.Key = []byte(op.EvictedKeys)
-	events, err := op.DecodeEvents(f.Read(follow, 0, nil).Detail)
+	events, err := op.DecodeEvents(Read(f, follow, 0, nil).Detail)
 	if err != nil || len(events) != 2 || string(events[0].Key) != "a" || string(events[1].Key) != "b" {
 		t.Errorf("got %v, %v, want the evictions of a and b", events, err)
 	}
-	if err := restore(f, persist(t, takeSnapshot(t, f))); err != nil {
+	if err := Restore(f, Persist(t, TakeSnapshot(t, f))); err != nil {
 		t.Fatal(err)
 	}
-	if !f.Read(follow, 0, nil).Unmet {
+	if !Read(f, follow, 0, nil).Unmet {
 		t.Error("after a snapshot was restored, the feed claims to have all evictions")
 	}
 }

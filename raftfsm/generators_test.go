@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 var someKeys = []string{"a", "b", "c", "d", "e", "f", "{s}a", "{s}b", "{s}c", "{s}d", "{u}a", "{u}b", "long" + strings.Repeat("g", 60)}
@@ -98,19 +99,17 @@ func anyBranch() *rapid.Generator[[]op.Op] {
 		written := map[string]bool{}
 		for _, o := range rapid.SliceOfN(anyPart(), 0, 5).Draw(t, "parts") {
 			w, writes := o.(op.Write)
-			if writes && written[string(keyOf(w))] {
+			if writes && written[string(KeyOf(w))] {
 				continue
 			}
 			if writes {
-				written[string(keyOf(w))] = true
+				written[string(KeyOf(w))] = true
 			}
 			branch = append(branch, o)
 		}
 		return branch
 	})
 }
-
-func keyOf(w op.Write) []byte { return w.(op.Keyful).KeyAt(0) }
 
 func anySplice() *rapid.Generator[op.Splice] {
 	return rapid.Custom(func(t *rapid.T) op.Splice {
@@ -193,7 +192,7 @@ func anyWrite() *rapid.Generator[op.Write] {
 				Owner: rapid.SampledFrom([]uint64{0, op.OwnerNode, 7, 7, 8}).Draw(t, "owner"),
 			}
 		case 16:
-			return op.Configure{Settings: current(op.GroupSettings{
+			return op.Configure{Settings: Current(op.GroupSettings{
 				MaxBytes: rapid.Int64Range(600, 5000).Draw(t, "limit"), Epoch: rapid.Uint64Range(0, 3).Draw(t, "epoch"),
 				Eviction: rapid.SampledFrom([]op.Eviction{op.EvictLRU, op.EvictS3FIFO}).Draw(t, "eviction"),
 			})}
@@ -247,7 +246,7 @@ type entry struct {
 	commands []op.Command
 }
 
-func (e entry) encode() []byte { return entryOfCommands(e.time, e.touches, e.commands...) }
+func (e entry) encode() []byte { return EntryOfCommands(e.time, e.touches, e.commands...) }
 
 // anyEntry returns entries whose time is around now, and sometimes goes back, or far
 // enough ahead for sessions to end. A sweep comes first in an entry.

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -20,14 +22,14 @@ const pageCount, pageSize = 500, 12_000
 func pageKey(i int) []byte { return fmt.Append(nil, "page:", i) }
 
 // withPages returns a group whose pages expire after a second.
-func withPages(t *testing.T, level uint64, compressed bool) *FSM {
-	f := limitedAt(level, op.DefaultMaxBytes)
+func withPages(t *testing.T, level uint64, compressed bool) *raftfsm.FSM {
+	f := LimitedAt(level, op.DefaultMaxBytes)
 	for i := range pageCount {
 		var o op.Write = op.Set{Key: pageKey(i), Value: cachevalue.Model(0).Value(uint64(i), pageSize), TTL: 1000}
 		if compressed {
-			o = compressWith(nil, o)
+			o = CompressWith(nil, o)
 		}
-		if res := do(t, f, 1, o)[0]; res.Err != nil {
+		if res := Do(t, f, 1, o)[0]; res.Err != nil {
 			t.Fatal(res.Err)
 		}
 	}
@@ -60,12 +62,12 @@ func TestApplyLoadsNoValueThatItDoesNotRead(t *testing.T) {
 		for _, compressed := range []bool{false, true} {
 			for level, writes := range map[uint64][]op.Write{
 				60:            {op.Txn{Compares: compares, Then: ops}},
-				compat.Newest: {op.Prepare{Attempt: attemptOf(1, 1), Compares: compares, Ops: ops, Lean: true}, op.Finish{Attempt: attemptOf(1, 1), Commit: true}},
+				compat.Newest: {op.Prepare{Attempt: AttemptOf(1, 1), Compares: compares, Ops: ops, Lean: true}, op.Finish{Attempt: AttemptOf(1, 1), Commit: true}},
 			} {
 				f := withPages(t, level, compressed)
-				entry := entryOf(2, nil, writes...)
+				entry := EntryOf(2, nil, writes...)
 				var results []op.Result
-				allocated := allocs.By(func() { results = applyEntry(t, f, entry) })
+				allocated := allocs.By(func() { results = ApplyEntry(t, f, entry) })
 				if res := results[0]; res.Err != nil || res.Unmet || len(res.Results) != pageCount || results[len(results)-1].Err != nil {
 					t.Fatalf("%s: %v, unmet %t, %d results", name, res.Err, res.Unmet, len(res.Results))
 				}
@@ -81,12 +83,12 @@ func TestApplyLoadsNoValueThatItDoesNotRead(t *testing.T) {
 func TestALeanPartEndsAsAWholeOne(t *testing.T) {
 	t.Parallel()
 	key := pageKey(0)
-	for name, meanwhile := range map[string]func(f *FSM) *FSM{
-		"nothing":    func(f *FSM) *FSM { return f },
-		"a snapshot": func(f *FSM) *FSM { return restored(t, persist(t, takeSnapshot(t, f))) },
-		"the old deadline": func(f *FSM) *FSM {
+	for name, meanwhile := range map[string]func(f *raftfsm.FSM) *raftfsm.FSM{
+		"nothing":    func(f *raftfsm.FSM) *raftfsm.FSM { return f },
+		"a snapshot": func(f *raftfsm.FSM) *raftfsm.FSM { return Restored(t, Persist(t, TakeSnapshot(t, f))) },
+		"the old deadline": func(f *raftfsm.FSM) *raftfsm.FSM {
 			for now := int64(1000); now < 4000; now += 700 {
-				do(t, f, now, op.Sweep{Limit: 1 << 20})
+				Do(t, f, now, op.Sweep{Limit: 1 << 20})
 			}
 			return f
 		},
@@ -96,14 +98,14 @@ func TestALeanPartEndsAsAWholeOne(t *testing.T) {
 				var got [2]op.Result
 				for i, lean := range []bool{false, true} {
 					f := withPages(t, compat.Newest, compressed)
-					prepare := op.Prepare{Attempt: attemptOf(1, 1), Ops: []op.Op{op.Expire{Key: key, TTL: 60_000}}, Lean: lean}
-					if res := do(t, f, 2, prepare)[0]; res.Err != nil || lean && f.state.txns.Bytes() > 1000 {
-						t.Fatalf("%v; the part has %d bytes", res.Err, f.state.txns.Bytes())
+					prepare := op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{op.Expire{Key: key, TTL: 60_000}}, Lean: lean}
+					if res := Do(t, f, 2, prepare)[0]; res.Err != nil || lean && f.State().Txns().Bytes() > 1000 {
+						t.Fatalf("%v; the part has %d bytes", res.Err, f.State().Txns().Bytes())
 					}
 					f = meanwhile(f)
-					do(t, f, 4000, op.Finish{Attempt: prepare.Attempt, Commit: commit})
-					got[i] = get(f, string(key), 5000)
-					if f.Mark().Digest != recount(t, f) {
+					Do(t, f, 4000, op.Finish{Attempt: prepare.Attempt, Commit: commit})
+					got[i] = Get(f, string(key), 5000)
+					if f.Mark().Digest != Recount(t, f) {
 						t.Errorf("%s: the digest is not that of the records", name)
 					}
 				}
@@ -120,61 +122,50 @@ func TestALeanPartEndsAsAWholeOne(t *testing.T) {
 func TestARecordOfALeanPartIsEvictedOnlyIfItCouldBeAfterTheCommit(t *testing.T) {
 	t.Parallel()
 	value := strings.Repeat("v", pageSize)
-	f := flushable(1<<20, rule.VolatileLRU)
+	f := Flushable(1<<20, rule.VolatileLRU)
 	for _, key := range []string{"renewed", "persisted"} {
-		do(t, f, 1, op.Set{Key: []byte(key), Value: []byte(value), TTL: 1000})
+		Do(t, f, 1, op.Set{Key: []byte(key), Value: []byte(value), TTL: 1000})
 	}
-	a := attemptOf(1, 1)
-	do(t, f, 2, op.Prepare{Attempt: a, Ops: []op.Op{op.Expire{Key: []byte("renewed"), TTL: 9000}, op.Expire{Key: []byte("persisted")}}, Lean: true})
+	a := AttemptOf(1, 1)
+	Do(t, f, 2, op.Prepare{Attempt: a, Ops: []op.Op{op.Expire{Key: []byte("renewed"), TTL: 9000}, op.Expire{Key: []byte("persisted")}}, Lean: true})
 	for i := range 200 {
-		if res := do(t, f, 3, op.Set{Key: pageKey(i), Value: []byte(value), TTL: 1000})[0]; res.Err != nil {
+		if res := Do(t, f, 3, op.Set{Key: pageKey(i), Value: []byte(value), TTL: 1000})[0]; res.Err != nil {
 			t.Fatal(res.Err)
 		}
 	}
-	if res := do(t, f, 4, op.Finish{Attempt: a, Commit: true})[0]; res.Err != nil {
+	if res := Do(t, f, 4, op.Finish{Attempt: a, Commit: true})[0]; res.Err != nil {
 		t.Fatal(res.Err)
 	}
-	if res := get(f, "renewed", 4); res.Found {
+	if res := Get(f, "renewed", 4); res.Found {
 		t.Errorf("an evicted key has returned with %d bytes", len(res.Value))
 	}
-	if res := get(f, "persisted", 4); string(res.Value) != value || res.TTL != 0 {
+	if res := Get(f, "persisted", 4); string(res.Value) != value || res.TTL != 0 {
 		t.Errorf("the key without a deadline has %d bytes and TTL %d", len(res.Value), res.TTL)
 	}
-}
-
-// stingyReader has memory for so many bytes.
-type stingyReader struct {
-	most  int
-	asked []int
-}
-
-func (r *stingyReader) Reserve(bytes int) bool {
-	r.asked = append(r.asked, bytes)
-	return bytes <= r.most
 }
 
 func TestAReadLoadsNothingBeforeItHasTheMemory(t *testing.T) {
 	f := withPages(t, compat.Newest, true)
 	long := bytes.Repeat(cachevalue.Model(0).Value(0, pageSize), 80)
-	do(t, f, 1, compressWith(nil, op.Set{Key: []byte("long"), Value: long}))
+	Do(t, f, 1, CompressWith(nil, op.Set{Key: []byte("long"), Value: long}))
 	var keys [][]byte
 	for i := range 80 {
 		keys = append(keys, pageKey(i))
 	}
-	do(t, f, 1, emit("order", long, 60_000))
-	events := op.ReadEvents{Outbox: orders, Last: op.Slots - 1, Limit: 1}
+	Do(t, f, 1, Emit("order", long, 60_000))
+	events := op.ReadEvents{Outbox: Orders, Last: op.Slots - 1, Limit: 1}
 	for _, o := range []op.Read{op.Get{Key: []byte("long")}, op.GetRange{Key: []byte("long"), End: -1}, op.MGet{Keys: keys}, events} {
-		reader := new(stingyReader)
+		reader := new(StingyReader)
 		var res op.Result
-		allocated := allocs.By(func() { res, _ = f.ReadAt(0, o, Reading{Clock: 1, Reader: reader}) })
+		allocated := allocs.By(func() { res, _ = f.ReadAt(0, o, raftfsm.Reading{Clock: 1, Reader: reader}) })
 		hasLoaded := allocated > len(long)/10 && !reuse.Poisoning
-		if kindOf(res) != op.KindOutOfMemory || len(reader.asked) != 1 || hasLoaded {
-			t.Fatalf("%s: %v after %d allocated bytes; it has asked for %v", o.Code(), res.Err, allocated, reader.asked)
+		if KindOf(res) != op.KindOutOfMemory || len(reader.Asked) != 1 || hasLoaded {
+			t.Fatalf("%s: %v after %d allocated bytes; it has asked for %v", o.Code(), res.Err, allocated, reader.Asked)
 		}
-		reader.most = reader.asked[0]
-		res, _ = f.ReadAt(0, o, Reading{Clock: 1, Reader: reader})
-		if size := res.Payload(); res.Err != nil || size < reader.most*9/10 || size > reader.most*11/10 {
-			t.Errorf("%s with %d bytes reserved: an answer of %d, %v", o.Code(), reader.most, size, res.Err)
+		reader.Most = reader.Asked[0]
+		res, _ = f.ReadAt(0, o, raftfsm.Reading{Clock: 1, Reader: reader})
+		if size := res.Payload(); res.Err != nil || size < reader.Most*9/10 || size > reader.Most*11/10 {
+			t.Errorf("%s with %d bytes reserved: an answer of %d, %v", o.Code(), reader.Most, size, res.Err)
 		}
 	}
 }
@@ -183,10 +174,10 @@ func TestAHeadHasOnlyAShortValue(t *testing.T) {
 	t.Parallel()
 	for _, compressed := range []bool{false, true} {
 		f := withPages(t, compat.Newest, compressed)
-		whole := f.Read(op.Get{Key: pageKey(0), Inspect: true}, 1, nil)
+		whole := Read(f, op.Get{Key: pageKey(0), Inspect: true}, 1, nil)
 		length := int64(len(whole.Value))
 		for most, want := range map[int64][]byte{length: whole.Value, length - 1: nil} {
-			res := f.Read(op.InspectHead{Key: pageKey(0), Most: most}, 1, nil)
+			res := Read(f, op.InspectHead{Key: pageKey(0), Most: most}, 1, nil)
 			next := slices.Concat(whole.Next, []byte{0, 0, 0, 0, 0, 0, byte(length >> 8), byte(length)})
 			if !bytes.Equal(res.Value, want) || res.Version != whole.Version || res.TTL != whole.TTL || !bytes.Equal(res.Next, next) {
 				t.Errorf("compressed %t, up to %d bytes: %d bytes, version %d, TTL %d, next %x", compressed, most, len(res.Value), res.Version, res.TTL, res.Next)
@@ -196,17 +187,17 @@ func TestAHeadHasOnlyAShortValue(t *testing.T) {
 }
 
 func TestTheReadsOfATransactionShareTheirMemory(t *testing.T) {
-	f := limitedAt(compat.Newest, op.DefaultMaxBytes)
+	f := LimitedAt(compat.Newest, op.DefaultMaxBytes)
 	for i := range pageCount {
-		do(t, f, 1, op.Element{Key: pageKey(i), Name: []byte("hset"), Args: [][]byte{[]byte("key"), pageKey(i)}})
+		Do(t, f, 1, op.Element{Key: pageKey(i), Name: []byte("hset"), Args: [][]byte{[]byte("key"), pageKey(i)}})
 	}
 	reads := onEachPage(func(key []byte) op.Op {
 		return op.Elements{Key: key, Name: []byte("hget"), Args: [][]byte{[]byte("key")}}
 	})
-	for _, write := range []op.Write{op.Txn{Then: reads}, op.Prepare{Attempt: attemptOf(1, 1), Ops: reads}} {
-		entry := entryOf(2, nil, write)
+	for _, write := range []op.Write{op.Txn{Then: reads}, op.Prepare{Attempt: AttemptOf(1, 1), Ops: reads}} {
+		entry := EntryOf(2, nil, write)
 		var results []op.Result
-		allocated := allocs.By(func() { results = applyEntry(t, f, entry) })
+		allocated := allocs.By(func() { results = ApplyEntry(t, f, entry) })
 		if n := len(results[0].Results); n != pageCount {
 			t.Fatalf("%s has %d results: %v", write.Code(), n, results[0].Err)
 		}

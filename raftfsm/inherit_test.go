@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -7,6 +7,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
+	"github.com/ringraft/ringraft/raftfsm/internal/ownership"
 )
 
 // TestChildHasWhatItsParentHad: a child begins with a copy, gets the parent's entries, some of them twice, and has the same
@@ -14,11 +17,11 @@ import (
 func TestChildHasWhatItsParentHad(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		parent, now := limited(2000), int64(1000)
-		apply := func(f *FSM) []byte {
-			e := anyEntry(now, f.state.sessions.Opened()).Draw(t, "entry")
+		parent, now := Limited(2000), int64(1000)
+		apply := func(f *raftfsm.FSM) []byte {
+			e := anyEntry(now, f.State().Sessions().Opened()).Draw(t, "entry")
 			now = max(now, e.time)
-			applyEntry(t, f, e.encode())
+			ApplyEntry(t, f, e.encode())
 			return e.encode()
 		}
 		for range rapid.IntRange(0, 8).Draw(t, "before") {
@@ -29,15 +32,15 @@ func TestChildHasWhatItsParentHad(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%v", err)
 		}
-		next := restored(t, persist(t, captured))
+		next := Restored(t, Persist(t, captured))
 		if next.Applied() != first {
 			t.Fatalf("the child begins at %d, want %d", next.Applied(), first)
 		}
-		if res := get(next, "a", now); !res.Err.Is(op.ErrUnavailable) {
+		if res := Get(next, "a", now); !res.Err.Is(op.ErrUnavailable) {
 			t.Fatalf("a child that is being made answers %+v", res)
 		}
 		give := func(o op.Inherit, want uint64) {
-			if res := do(t, next, now+1_000_000, o)[0]; uint64(res.Number) != want {
+			if res := Do(t, next, now+1_000_000, o)[0]; uint64(res.Number) != want {
 				t.Fatalf("entry %d after %d: the child has %d, want %d", o.Index, o.After, res.Number, want)
 			}
 		}
@@ -53,121 +56,121 @@ func TestChildHasWhatItsParentHad(t *testing.T) {
 			give(op.Inherit{After: last.Index, Index: last.Index + 1, Entry: last.Entry}, at) // one is missing
 			give(last, last.Index)
 			give(last, last.Index)
-			do(t, next, now+2_000_000, set("a", "not from the parent"))
+			Do(t, next, now+2_000_000, Set("a", "not from the parent"))
 			if rapid.IntRange(0, 3).Draw(t, "restarts") == 0 {
-				next = restored(t, persist(t, takeSnapshot(t, next)))
+				next = Restored(t, Persist(t, TakeSnapshot(t, next)))
 			}
 			at = last.Index
 			sameState()
 		}
 		if rapid.IntRange(0, 3).Draw(t, "a transaction is open") == 0 {
-			a := attemptOf(1, 1)
+			a := AttemptOf(1, 1)
 			a.Deadline = now + 1000
-			last = op.Inherit{After: at, Index: parent.Applied() + 1, Entry: entryOf(now, nil, op.Prepare{Attempt: a, Ops: []op.Op{set("a", "1")}})}
-			applyEntry(t, parent, last.Entry)
+			last = op.Inherit{After: at, Index: parent.Applied() + 1, Entry: EntryOf(now, nil, op.Prepare{Attempt: a, Ops: []op.Op{Set("a", "1")}})}
+			ApplyEntry(t, parent, last.Entry)
 			give(last, last.Index)
 			at = last.Index
 		}
 		split := op.Split{Change: change, Child: child, Slots: []op.SlotRun{{First: 0, Last: op.SlotOf([]byte("a"))}, {First: 4000, Last: 4095}}}
-		encoded := entryOf(now, nil, split)
-		locked := parent.state.NumLocked() > 0
-		if res := applyEntry(t, parent, encoded)[0]; res.Unmet != locked {
-			t.Fatalf("%+v with %d locked keys", res, parent.state.NumLocked())
+		encoded := EntryOf(now, nil, split)
+		locked := parent.State().NumLocked() > 0
+		if res := ApplyEntry(t, parent, encoded)[0]; res.Unmet != locked {
+			t.Fatalf("%+v with %d locked keys", res, parent.State().NumLocked())
 		}
-		do(t, next, now, op.Inherit{After: at, Index: parent.Applied(), Entry: encoded})
+		Do(t, next, now, op.Inherit{After: at, Index: parent.Applied(), Entry: encoded})
 		if locked {
 			sameState()
 			return
 		}
-		bothServe(t, parent, next, now, slotsIn(split.Slots))
+		bothServe(t, parent, next, now, ownership.SetOf(split.Slots))
 	})
 }
 
 // TestAChildIsAheadOfItsParentAfterALongSplit: a read that waits for an index of the parent is answered by the child at once.
 func TestAChildIsAheadOfItsParentAfterALongSplit(t *testing.T) {
 	t.Parallel()
-	captured, at, _, err := limited(2000).CaptureChild(7, 99)
+	captured, at, _, err := Limited(2000).CaptureChild(7, 99)
 	if err != nil {
 		t.Fatal(err)
 	}
-	child := restored(t, persist(t, captured))
+	child := Restored(t, Persist(t, captured))
 	index := at + 3600*100_000 // an hour of writes, each in an entry of its own
 	split := op.Split{Change: 7, Child: 5, Slots: []op.SlotRun{{First: 0, Last: 99}}}
-	do(t, child, 1000, op.Inherit{After: at, Index: index, Entry: entryOf(1000, nil, split)})
+	Do(t, child, 1000, op.Inherit{After: at, Index: index, Entry: EntryOf(1000, nil, split)})
 	if since := child.Lineage().Since; since != index || child.Applied() <= since {
 		t.Errorf("the child is at %d after a split at %d, want it beyond one at %d", child.Applied(), since, index)
 	}
 }
 
 // bothServe checks that each slot is served by one of the two, and that nothing of the other's is left after sweeps.
-func bothServe(t *rapid.T, parent, child *FSM, now int64, moved slotSet) {
+func bothServe(t *rapid.T, parent, child *raftfsm.FSM, now int64, moved ownership.Set) {
 	before := map[string]op.Result{}
 	for _, key := range someKeys {
 		at := op.SlotOf([]byte(key))
 		with, without := parent, child
-		if moved.has(at) {
+		if moved.Has(at) {
 			with, without = child, parent
 		}
-		if res := get(without, key, now); !res.Err.Is(op.ErrUnavailable) {
+		if res := Get(without, key, now); !res.Err.Is(op.ErrUnavailable) {
 			t.Fatalf("the other group answers %q with %+v", key, res)
 		}
-		if res := do(t, without, now, set(key, "x"))[0]; !res.Err.Is(op.ErrUnavailable) {
+		if res := Do(t, without, now, Set(key, "x"))[0]; !res.Err.Is(op.ErrUnavailable) {
 			t.Fatalf("the other group takes %q: %+v", key, res)
 		}
-		before[key] = get(with, key, now)
+		before[key] = Get(with, key, now)
 		if before[key].Err != nil {
 			t.Fatalf("%q: %v", key, before[key].Err)
 		}
 		before[key] = op.Result{Found: before[key].Found, Value: bytes.Clone(before[key].Value), Version: before[key].Version}
 	}
-	if parent.SweepDue(0) && parent.state.records.foreign() {
+	if parent.SweepDue(0) && parent.State().Records().Owned().HasForeign() {
 		t.Fatalf("the parent forgets slots that it may get back")
 	}
 	if rapid.Bool().Draw(t, "given up") {
-		do(t, parent, now, op.EndSplit{Change: parent.Lineage().Split})
+		Do(t, parent, now, op.EndSplit{Change: parent.Lineage().Split})
 		for key, want := range before {
-			if res := get(parent, key, now); res.Found != want.Found || !bytes.Equal(res.Value, want.Value) || res.Version != want.Version {
+			if res := Get(parent, key, now); res.Found != want.Found || !bytes.Equal(res.Value, want.Value) || res.Version != want.Version {
 				t.Fatalf("%q is %+v after the split was given up, want %+v", key, res, want)
 			}
 		}
 		return
 	}
-	do(t, parent, now, op.EndSplit{Change: parent.Lineage().Split, Gone: true})
-	for _, f := range []*FSM{parent, child} {
-		for i := 0; f.state.records.foreign(); i++ {
+	Do(t, parent, now, op.EndSplit{Change: parent.Lineage().Split, Gone: true})
+	for _, f := range []*raftfsm.FSM{parent, child} {
+		for i := 0; f.State().Records().Owned().HasForeign(); i++ {
 			if !f.SweepDue(0) || i > 1000 {
 				t.Fatalf("records of other groups stay")
 			}
-			do(t, f, now, op.Sweep{Limit: 3})
+			Do(t, f, now, op.Sweep{Limit: 3})
 		}
 		for slot := range uint16(op.Slots) {
-			for _, r := range items(f.state.records.cache, slot) {
-				if f.state.records.owned.Gone.has(slot) && op.KindOf(r.Key) != op.TermKind {
+			for _, r := range Items(CacheOf(f.State()), slot) {
+				if f.State().Records().Owned().Gone.Has(slot) && op.KindOf(r.Key) != op.TermKind {
 					t.Fatalf("%q stays in slot %d", r.Key, slot)
 				}
 			}
 		}
-		if got := recount(t, f) + f.state.records.owned.term(); got != f.state.digest() {
-			t.Fatalf("digest %016x, want %016x", f.state.digest(), got)
+		if got := Recount(t, f) + f.State().Records().Owned().Term(); got != f.State().Digest() {
+			t.Fatalf("digest %016x, want %016x", f.State().Digest(), got)
 		}
-		again := restored(t, persist(t, takeSnapshot(t, f)))
-		if dump(again) != dump(f) || again.Lineage() != f.Lineage() {
+		again := Restored(t, Persist(t, TakeSnapshot(t, f)))
+		if Dump(again) != Dump(f) || again.Lineage() != f.Lineage() {
 			t.Fatalf("a snapshot of a divided group is restored as another state")
 		}
 	}
 	const kept, left = 3999, 4000 // slots
-	old, young := do(t, parent, now, op.OpenSession{OnSlot: kept, TTL: op.MinSessionTTL})[0], do(t, child, now, op.OpenSession{OnSlot: left, TTL: op.MinSessionTTL})[0]
+	old, young := Do(t, parent, now, op.OpenSession{OnSlot: kept, TTL: op.MinSessionTTL})[0], Do(t, child, now, op.OpenSession{OnSlot: left, TTL: op.MinSessionTTL})[0]
 	if old.Number == young.Number && old.Err == nil {
 		t.Fatalf("both groups give a new session the id %d", old.Number)
 	}
 }
 
 // stateOf is dump without the index and the ownership.
-func stateOf(f *FSM) string {
-	owns := f.state.records.owned
-	f.state.records.setOwnership(ownership{})
-	defer f.state.records.setOwnership(owns.ownership)
-	_, rest, _ := bytes.Cut([]byte(dump(f)), []byte(" "))
+func stateOf(f *raftfsm.FSM) string {
+	owns := *f.State().Records().Owned()
+	f.State().Records().SetOwned(ownership.Slots{})
+	defer f.State().Records().SetOwned(owns)
+	_, rest, _ := bytes.Cut([]byte(Dump(f)), []byte(" "))
 	_, rest, _ = bytes.Cut(rest, []byte(" "))
 	return string(rest)
 }

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -8,16 +8,16 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
-var lockName = []byte("lock")
-
 func acquire(units, of int64, wait bool) op.Acquire {
-	return op.Acquire{Name: lockName, Units: units, Of: of, TTL: 1000, Wait: wait}
+	return op.Acquire{Name: LockName, Units: units, Of: of, TTL: 1000, Wait: wait}
 }
 
-func places(f *FSM, time int64) []op.Item {
-	return f.Read(op.ShowLock{Name: lockName}, time, nil).Items
+func places(f *raftfsm.FSM, time int64) []op.Item {
+	return Read(f, op.ShowLock{Name: LockName}, time, nil).Items
 }
 
 // TestLocksGoByTheBook lets callers ask, renew, give back and die at random. What each is told must be what a list of
@@ -31,7 +31,7 @@ func TestLocksGoByTheBook(t *testing.T) {
 			holds bool
 		}
 		const of, long = 3, 1000
-		f, now, leases := newFSM(), int64(1000), map[uint64]*lease{}
+		f, now, leases := NewFSM(), int64(1000), map[uint64]*lease{}
 		var order []uint64 // of all tokens that were given out
 		alive := func(token uint64) bool { return leases[token] != nil && leases[token].ends > now }
 		free := func() (free int64) {
@@ -69,10 +69,10 @@ func TestLocksGoByTheBook(t *testing.T) {
 		}
 		// change reports whether the lock was written. Only then others get what has become free.
 		change := func(t *rapid.T, o op.Write, res *op.Result) (written bool) {
-			slot := op.SlotOf(lockName)
-			before := f.state.records.versions[slot]
-			*res = do(t, f, now, o)[0]
-			return f.state.records.versions[slot] != before
+			slot := op.SlotOf(LockName)
+			before := f.State().Records().Versions()[slot]
+			*res = Do(t, f, now, o)[0]
+			return f.State().Records().Versions()[slot] != before
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"": func(t *rapid.T) {
@@ -127,7 +127,7 @@ func TestLocksGoByTheBook(t *testing.T) {
 				token := pick()
 				there := alive(token)
 				var res op.Result
-				if written := change(t, op.Renew{Name: lockName, Token: token}, &res); written != there || res.Unmet == there {
+				if written := change(t, op.Renew{Name: LockName, Token: token}, &res); written != there || res.Unmet == there {
 					t.Fatalf("renewing %d: %+v; want it there: %v", token, res, there)
 				}
 				if there {
@@ -139,7 +139,7 @@ func TestLocksGoByTheBook(t *testing.T) {
 				token := pick()
 				there := alive(token)
 				var res op.Result
-				written := change(t, op.Release{Name: lockName, Token: token}, &res)
+				written := change(t, op.Release{Name: LockName, Token: token}, &res)
 				if res.Found != there {
 					t.Fatalf("releasing %d: %+v; want it there: %v", token, res, there)
 				}
@@ -156,25 +156,25 @@ func TestLocksGoByTheBook(t *testing.T) {
 func TestALeaseThatAnElectionCutsShortLastsALittleLonger(t *testing.T) {
 	t.Parallel()
 	const hour = 3600_000
-	f := newFSM()
-	abandoned := do(t, f, 10_000, op.Acquire{Name: []byte("abandoned"), Units: 1, Of: 1, TTL: 1000})[0].Version
-	held := do(t, f, 12_000, acquire(1, 1, false))[0].Version
+	f := NewFSM()
+	abandoned := Do(t, f, 10_000, op.Acquire{Name: []byte("abandoned"), Units: 1, Of: 1, TTL: 1000})[0].Version
+	held := Do(t, f, 12_000, acquire(1, 1, false))[0].Version
 	renew := func(name string, token uint64, time int64) bool {
-		return !do(t, f, time, op.Renew{Name: []byte(name), Token: token})[0].Unmet
+		return !Do(t, f, time, op.Renew{Name: []byte(name), Token: token})[0].Unmet
 	}
-	do(t, f, 12_100+hour, op.Lead{})
+	Do(t, f, 12_100+hour, op.Lead{})
 	if renew("abandoned", abandoned, 12_101+hour) {
 		t.Error("a lease that had ended before the election is there again")
 	}
 	if !renew("lock", held, 12_100+hour+499) {
 		t.Error("the holder could not renew its lease after the election")
 	}
-	do(t, f, 12_100+2*hour, op.Lead{})
+	Do(t, f, 12_100+2*hour, op.Lead{})
 	if renew("lock", held, 12_100+2*hour+500) {
 		t.Error("a lease lasts for more than half its time after an election")
 	}
-	held = do(t, f, 12_200+2*hour+1000, acquire(1, 1, false))[0].Version
-	do(t, f, 12_200+2*hour+2000, op.Lead{})
+	held = Do(t, f, 12_200+2*hour+1000, acquire(1, 1, false))[0].Version
+	Do(t, f, 12_200+2*hour+2000, op.Lead{})
 	if renew("lock", held, 12_200+2*hour+2001) {
 		t.Error("a second election within a minute gives time again")
 	}
@@ -182,9 +182,9 @@ func TestALeaseThatAnElectionCutsShortLastsALittleLonger(t *testing.T) {
 
 func TestATokenIsAdmittedOnlySoonAfterItsHolderWasSeen(t *testing.T) {
 	t.Parallel()
-	f := newFSM()
+	f := NewFSM()
 	write := func(time, since int64, key string) *op.Error {
-		return do(t, f, time, op.Fenced{Name: lockName, Token: 5, Since: since, Op: set(key, "")})[0].Err
+		return Do(t, f, time, op.Fenced{Name: LockName, Token: 5, Since: since, Op: Set(key, "")})[0].Err
 	}
 	for _, step := range []struct {
 		time, since int64
@@ -205,16 +205,16 @@ func TestATokenIsAdmittedOnlySoonAfterItsHolderWasSeen(t *testing.T) {
 func TestLimitsAreExact(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		f, now := newFSM(), int64(1_000_000)
+		f, now := NewFSM(), int64(1_000_000)
 		burst, interval := rapid.Int64Range(1, 20).Draw(t, "burst"), rapid.Int64Range(1, 50_000).Draw(t, "interval")
 		var taken []int64 // when, for each unit
 		t.Repeat(map[string]func(*rapid.T){
 			"time goes on": func(t *rapid.T) { now += rapid.Int64Range(1, 300).Draw(t, "ms") },
 			"take": func(t *rapid.T) {
 				n := rapid.Int64Range(1, burst).Draw(t, "units")
-				res := do(t, f, now, op.Take{Name: lockName, Units: n, Interval: interval, Burst: burst})[0]
+				res := Do(t, f, now, op.Take{Name: LockName, Units: n, Interval: interval, Burst: burst})[0]
 				if res.Unmet {
-					if again := do(t, f, now+res.TTL, op.Take{Name: lockName, Units: n, Interval: interval, Burst: burst})[0]; again.Unmet {
+					if again := Do(t, f, now+res.TTL, op.Take{Name: LockName, Units: n, Interval: interval, Burst: burst})[0]; again.Unmet {
 						t.Fatalf("refused until %d ms later, and then again", res.TTL)
 					}
 					now += res.TTL
@@ -237,20 +237,20 @@ func TestLimitsAreExact(t *testing.T) {
 // again.
 func TestNoFloodOfRecordsTakesALockAway(t *testing.T) {
 	t.Parallel()
-	f := limited(4000)
-	take := op.Take{Name: lockName, Units: 1, Interval: 3600_000_000, Burst: 1}
-	newer := op.Fenced{Name: lockName, Token: 9, Since: 1, Op: set("k", "")}
-	older := op.Fenced{Name: lockName, Token: 8, Since: 1, Op: set("k", "")}
-	once := op.Once{Key: op.AttachedKey(5, op.AnswerKind, nil), Mark: make([]byte, op.MarkSize), TTL: 1000, Txn: op.Txn{Then: []op.Op{add("{s}n")}}, Rationed: true}
-	held := do(t, f, 1, acquire(1, 1, false), take, newer, once)
+	f := Limited(4000)
+	take := op.Take{Name: LockName, Units: 1, Interval: 3600_000_000, Burst: 1}
+	newer := op.Fenced{Name: LockName, Token: 9, Since: 1, Op: Set("k", "")}
+	older := op.Fenced{Name: LockName, Token: 8, Since: 1, Op: Set("k", "")}
+	once := op.Once{Key: op.AttachedKey(5, op.AnswerKind, nil), Mark: make([]byte, op.MarkSize), TTL: 1000, Txn: op.Txn{Then: []op.Op{Add("{s}n")}}, Rationed: true}
+	held := Do(t, f, 1, acquire(1, 1, false), take, newer, once)
 	for i := range 100 {
-		do(t, f, 2, op.Set{Key: fmt.Append(nil, "flood ", i), Value: make([]byte, 400)})
+		Do(t, f, 2, op.Set{Key: fmt.Append(nil, "flood ", i), Value: make([]byte, 400)})
 	}
-	now := do(t, f, 3, acquire(1, 1, false), take, older, once)
+	now := Do(t, f, 3, acquire(1, 1, false), take, older, once)
 	if held[0].Err != nil || held[1].Unmet || held[2].Err != nil || !now[0].Unmet || !now[1].Unmet || !now[2].Err.Is(op.ErrFenced) || held[3].Err != nil || !now[3].Found {
 		t.Errorf("first %+v, then %+v", held, now)
 	}
-	if get(f, "flood 0", 3).Found {
+	if Get(f, "flood 0", 3).Found {
 		t.Error("nothing was evicted")
 	}
 }
@@ -258,23 +258,23 @@ func TestNoFloodOfRecordsTakesALockAway(t *testing.T) {
 // TestLocksWorkWithoutMemory: who has a lock keeps it, gives it back, and the next one gets it. Nobody new can wait.
 func TestLocksWorkWithoutMemory(t *testing.T) {
 	t.Parallel()
-	f := limited(2000)
-	session := open(t, f, 1)
-	first := do(t, f, 1, acquire(1, 1, true))[0].Version
-	second := do(t, f, 1, acquire(1, 1, true))[0].Version
-	for i := 0; do(t, f, 1, op.Set{Key: fmt.Append(nil, i), Protect: true})[0].Err == nil; i++ {
+	f := Limited(2000)
+	session := Open(t, f, 1)
+	first := Do(t, f, 1, acquire(1, 1, true))[0].Version
+	second := Do(t, f, 1, acquire(1, 1, true))[0].Version
+	for i := 0; Do(t, f, 1, op.Set{Key: fmt.Append(nil, i), Protect: true})[0].Err == nil; i++ {
 	}
-	do(t, f, 2, op.Configure{Settings: current(op.GroupSettings{MaxBytes: 1000})}) // now there is less than nothing
-	if res := do(t, f, 3, acquire(1, 1, true))[0]; !res.Err.Is(op.ErrOutOfMemory) {
+	Do(t, f, 2, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 1000})}) // now there is less than nothing
+	if res := Do(t, f, 3, acquire(1, 1, true))[0]; !res.Err.Is(op.ErrOutOfMemory) {
 		t.Errorf("a new waiter: %+v; want no room for it", res)
 	}
 	for i, token := range []uint64{first, second} {
-		next := op.Command{Session: session, Sequence: uint64(2*i + 1), Op: op.Renew{Name: lockName, Token: token}}
-		if res := run(t, f, 4, next); res.Err != nil || !res.Found {
+		next := op.Command{Session: session, Sequence: uint64(2*i + 1), Op: op.Renew{Name: LockName, Token: token}}
+		if res := Run(t, f, 4, next); res.Err != nil || !res.Found {
 			t.Errorf("renewing %d: %+v; want it to hold the lock", token, res)
 		}
-		next.Sequence, next.Op = next.Sequence+1, op.Release{Name: lockName, Token: token}
-		if res := run(t, f, 5, next); res.Err != nil || !res.Found {
+		next.Sequence, next.Op = next.Sequence+1, op.Release{Name: LockName, Token: token}
+		if res := Run(t, f, 5, next); res.Err != nil || !res.Found {
 			t.Errorf("releasing %d: %+v", token, res)
 		}
 	}
@@ -283,21 +283,21 @@ func TestLocksWorkWithoutMemory(t *testing.T) {
 // TestALockHasRoomForSoManyPlaces: then others are refused, and leave nothing.
 func TestALockHasRoomForSoManyPlaces(t *testing.T) {
 	t.Parallel()
-	f := newFSM()
-	do(t, f, 1, acquire(1, 1, true), acquire(1, 1, true))
-	key := op.LockKey(lockName)
-	rec, _ := f.state.Lookup(key)
+	f := NewFSM()
+	Do(t, f, 1, acquire(1, 1, true), acquire(1, 1, true))
+	key := op.LockKey(LockName)
+	rec, _ := f.State().Lookup(key)
 	value := bytes.Clone(rec.Value)
 	waiter := value[4+(len(value)-4)/2:]
 	value = append(value, bytes.Repeat(waiter, op.MaxPlaces-3)...)
-	do(t, f, 1, op.Set{Key: key, Value: value, Protect: true})
+	Do(t, f, 1, op.Set{Key: key, Value: value, Protect: true})
 	for i, found := range []bool{true, false} { // one more, and one too many
-		res := do(t, f, 2, acquire(1, 1, true))[0]
+		res := Do(t, f, 2, acquire(1, 1, true))[0]
 		if taken := res.Err == nil; taken != found || !taken && (res.Err.Kind != op.KindConflict || res.Err.Field != "name") {
 			t.Errorf("place %d: %+v", op.MaxPlaces+i, res)
 		}
 	}
-	if n := f.Read(op.ShowLock{Name: lockName}, 2, nil).Number; n != op.MaxPlaces {
+	if n := Read(f, op.ShowLock{Name: LockName}, 2, nil).Number; n != op.MaxPlaces {
 		t.Errorf("the lock has %d places, want %d", n, op.MaxPlaces)
 	}
 }

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // looked is the answers to lookups.
@@ -24,16 +26,16 @@ func (l *looked) take(i int, res *op.Result) (more bool) {
 }
 
 // lookupMachines returns state machines with records that have ended, that will, and none.
-func lookupMachines(t *testing.T, n int) []*FSM {
-	var machines []*FSM
+func lookupMachines(t *testing.T, n int) []*raftfsm.FSM {
+	var machines []*raftfsm.FSM
 	for i := range n {
-		f := newFSM()
+		f := NewFSM()
 		for k := range 40 {
 			ttl := int64(0)
 			if k%4 == 3 {
 				ttl = int64(1000 * (k + 1))
 			}
-			do(t, f, 1, op.Set{Key: lookupKey(k), Value: fmt.Append(nil, "value ", k, " of ", i), TTL: ttl})
+			Do(t, f, 1, op.Set{Key: lookupKey(k), Value: fmt.Append(nil, "value ", k, " of ", i), TTL: ttl})
 		}
 		machines = append(machines, f)
 	}
@@ -50,13 +52,13 @@ func TestLookupsAnswerAsReads(t *testing.T) {
 	machines := lookupMachines(t, 3)
 	random := rand.New(rand.NewPCG(1, 1))
 	for _, room := range []int{1, 7, 1000} {
-		var l Lookups
+		var l raftfsm.Lookups
 		var want []op.Result
 		for range 64 {
 			f, key := machines[random.IntN(len(machines))], lookupKey(random.IntN(50))
 			l.Add(f, &op.Lookup{Slot: op.SlotOf(key), Key: key}, nil)
 			if len(want) < room {
-				want = append(want, f.Read(op.Get{Key: key}, clock, nil))
+				want = append(want, Read(f, op.Get{Key: key}, clock, nil))
 			}
 		}
 		got := looked{room: room}
@@ -76,9 +78,9 @@ func TestLookupsAnswerAsReads(t *testing.T) {
 // they bring. Others do neither.
 func TestLookupsOfTheLatestStopAtWhatATransactionMayChange(t *testing.T) {
 	t.Parallel()
-	f := limited(1 << 20)
-	do(t, f, 1, set("locked", "old"), set("free", "1"), op.Set{Key: []byte("brief"), Value: []byte("b"), TTL: 1000})
-	if res := do(t, f, 2, op.Prepare{Attempt: attemptOf(1, 1), Ops: []op.Op{set("locked", "new")}})[0]; res.Err != nil {
+	f := Limited(1 << 20)
+	Do(t, f, 1, Set("locked", "old"), Set("free", "1"), op.Set{Key: []byte("brief"), Value: []byte("b"), TTL: 1000})
+	if res := Do(t, f, 2, op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{Set("locked", "new")}})[0]; res.Err != nil {
 		t.Fatal(res.Err)
 	}
 	const ahead = 5000 // a node's clock, past the deadline
@@ -87,7 +89,7 @@ func TestLookupsOfTheLatestStopAtWhatATransactionMayChange(t *testing.T) {
 		answered int
 		brief    bool
 	}{{500, 2, true}, {0, 3, false}} {
-		var l Lookups
+		var l raftfsm.Lookups
 		for _, key := range []string{"free", "brief", "locked"} {
 			l.Add(f, &op.Lookup{Slot: op.SlotOf([]byte(key)), Key: []byte(key), Now: test.now}, nil)
 		}
@@ -104,8 +106,8 @@ func TestLookupsHoldNothingWhileTheyWait(t *testing.T) {
 	t.Parallel()
 	machines := lookupMachines(t, 2)
 	taken, free := machines[1], machines[0]
-	taken.mu.Lock()
-	var l Lookups
+	taken.Mu().Lock()
+	var l raftfsm.Lookups
 	key := lookupKey(1)
 	for _, f := range machines {
 		l.Add(f, &op.Lookup{Slot: op.SlotOf(key), Key: key}, nil)
@@ -120,8 +122,8 @@ func TestLookupsHoldNothingWhileTheyWait(t *testing.T) {
 		})
 	}()
 	<-first // it waits for the lock that is taken, or will
-	do(t, free, 2, op.Set{Key: key, Value: []byte("new")})
-	taken.mu.Unlock()
+	Do(t, free, 2, op.Set{Key: key, Value: []byte("new")})
+	taken.Mu().Unlock()
 	if n := <-done; n != 2 {
 		t.Errorf("%d were answered, want 2", n)
 	}
@@ -133,7 +135,7 @@ func TestLookupsGiveHints(t *testing.T) {
 	f := lookupMachines(t, 1)[0]
 	var hints []string
 	for range 2 {
-		var l Lookups
+		var l raftfsm.Lookups
 		for _, k := range []int{0, 39, 1, 99} { // old, young, old, not there
 			key := lookupKey(k)
 			l.Add(f, &op.Lookup{Slot: op.SlotOf(key), Key: key}, func(key []byte) { hints = append(hints, string(key)) })
@@ -150,7 +152,7 @@ func TestLookupsTakeNoMemory(t *testing.T) {
 		t.Skip("with the build tag poison, the cache returns copies")
 	}
 	f := lookupMachines(t, 1)[0]
-	var l Lookups
+	var l raftfsm.Lookups
 	var keys [16][]byte
 	for i := range keys {
 		keys[i] = lookupKey(i)
@@ -171,11 +173,11 @@ func TestLookupsTakeNoMemory(t *testing.T) {
 // BenchmarkLookups looks up as many keys together as the name says, of 100,000 in four
 // state machines.
 func BenchmarkLookups(b *testing.B) {
-	var machines [4]*FSM
+	var machines [4]*raftfsm.FSM
 	for i := range machines {
-		machines[i] = newFSM()
+		machines[i] = NewFSM()
 		for k := i; k < benchKeys; k += len(machines) {
-			do(b, machines[i], 1, op.Set{Key: benchKey(k), Value: make([]byte, benchValue)})
+			Do(b, machines[i], 1, op.Set{Key: benchKey(k), Value: make([]byte, benchValue)})
 		}
 	}
 	var keys []byte // side by side, as on a connection
@@ -185,7 +187,7 @@ func BenchmarkLookups(b *testing.B) {
 	}
 	for _, together := range []int{1, 4, 16, 64} {
 		b.Run(fmt.Sprint(together), func(b *testing.B) {
-			var l Lookups
+			var l raftfsm.Lookups
 			var out []byte
 			answer := func(_ int, res *op.Result) bool { out = res.AppendTo(out); return res.Found }
 			b.ReportAllocs()

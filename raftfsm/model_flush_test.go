@@ -1,7 +1,6 @@
-package raftfsm
+package raftfsm_test
 
 import (
-	"bytes"
 	"maps"
 	"math/big"
 	"slices"
@@ -11,6 +10,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 func (m *model) Flush(o op.Flush) bool {
@@ -38,7 +39,7 @@ func (m *model) values() map[string]string {
 	return values
 }
 
-func (m *model) checkCounts(t *rapid.T, f *FSM) {
+func (m *model) checkCounts(t *rapid.T, f *raftfsm.FSM) {
 	m.forgetEnded(f)
 	var want [database.Count]op.KeyCount
 	var deadlines [database.Count]big.Int
@@ -67,8 +68,8 @@ func (m *model) checkCounts(t *rapid.T, f *FSM) {
 	}
 }
 
-func (m *model) checkScan(t *rapid.T, f *FSM) {
-	if got, want := scanned(f), slices.Sorted(maps.Keys(m.values())); !slices.Equal(got, want) {
+func (m *model) checkScan(t *rapid.T, f *raftfsm.FSM) {
+	if got, want := Scanned(f), slices.Sorted(maps.Keys(m.values())); !slices.Equal(got, want) {
 		t.Fatalf("a scan finds %q, want %q", got, want)
 	}
 }
@@ -76,14 +77,14 @@ func (m *model) checkScan(t *rapid.T, f *FSM) {
 // TestFlushedKeysAreAbsent: the model deletes them at once. The state machine keeps them for a while, and nobody can tell.
 func TestFlushedKeysAreAbsent(t *testing.T) {
 	t.Parallel()
-	otherKey := rapid.SampledFrom([]string{"@db1:a", "@db1:{s}a", "@db1:{s}b", "@db15:a", "@db16:a", keyIn(16, "a"), keyIn(16, "{s}a"), keyIn(1023, "{s}a")})
+	otherKey := rapid.SampledFrom([]string{"@db1:a", "@db1:{s}a", "@db1:{s}b", "@db15:a", "@db16:a", KeyIn(16, "a"), KeyIn(16, "{s}a"), KeyIn(1023, "{s}a")})
 	rapid.Check(t, func(t *rapid.T) {
-		settings := current(op.GroupSettings{MaxBytes: 1 << 30})
-		p := replicaPair{New(Config{Settings: settings}), New(Config{Settings: settings})}
+		settings := Current(op.GroupSettings{MaxBytes: 1 << 30})
+		p := replicaPair{raftfsm.New(raftfsm.Config{Settings: settings}), raftfsm.New(raftfsm.Config{Settings: settings})}
 		m := newModel(settings.MaxBytes)
 		apply := func(t *rapid.T, e entry) {
 			got := p.apply(t, e.encode())
-			if want := m.apply(e, got); !sameResults(got, want) {
+			if want := m.apply(e, got); !SameResults(got, want) {
 				t.Fatalf("%+v: results %+v, want %+v", e, got, want)
 			}
 		}
@@ -102,26 +103,26 @@ func TestFlushedKeysAreAbsent(t *testing.T) {
 			"write more": write,
 			"read":       func(t *rapid.T) { m.checkReads(t, p.other, m.time) },
 			"scan":       func(t *rapid.T) { m.checkScan(t, p.other) },
-			"sweep":      func(t *rapid.T) { p.apply(t, entryOf(0, nil, op.Sweep{Limit: rapid.IntRange(1, 4).Draw(t, "limit")})) },
+			"sweep":      func(t *rapid.T) { p.apply(t, EntryOf(0, nil, op.Sweep{Limit: rapid.IntRange(1, 4).Draw(t, "limit")})) },
 			"flush": func(t *rapid.T) {
-				databases := rapid.SampledFrom([]uint16{0, 0, 1, 2, 1<<15 | 1, allDatabases}).Draw(t, "databases")
-				o := flushOf(databases, rapid.SampledFrom([]int{0, 0, 100}).Draw(t, "limit"))
+				databases := rapid.SampledFrom([]uint16{0, 0, 1, 2, 1<<15 | 1, AllDatabases}).Draw(t, "databases")
+				o := FlushOf(databases, rapid.SampledFrom([]int{0, 0, 100}).Draw(t, "limit"))
 				if databases == 0 {
 					o.HighDatabase = rapid.SampledFrom([]int{16, 1023}).Draw(t, "high database")
 				}
-				m.flushesAtOnce = o.Limit > 0 && p.main.state.records.flushed == nil
-				apply(t, entry{commands: plain([]op.Write{o})})
+				m.flushesAtOnce = o.Limit > 0 && !p.main.State().Records().Flushes().Pending()
+				apply(t, entry{commands: Plain([]op.Write{o})})
 			},
 			"restore": func(t *rapid.T) {
 				m.forgetEnded(p.main)
-				snapshot := persist(t, takeSnapshot(t, p.main))
-				p.other = restored(t, snapshot)
-				if got, want := backedUp(t, snapshot), slices.Sorted(maps.Keys(m.records)); !slices.Equal(got, want) {
+				snapshot := Persist(t, TakeSnapshot(t, p.main))
+				p.other = Restored(t, snapshot)
+				if got, want := BackedUp(t, snapshot), slices.Sorted(maps.Keys(m.records)); !slices.Equal(got, want) {
 					t.Fatalf("a backup has %q, want %q", got, want)
 				}
 			},
 		})
-		sweepAll(t, p.main)
+		SweepAll(t, p.main)
 		feed := reader{at: op.Cursor{Index: 1}, records: map[string]string{}}
 		for p.main.Applied() >= feed.at.Index {
 			feed.follow(t, p.main, op.MaxKeys)
@@ -129,39 +130,8 @@ func TestFlushedKeysAreAbsent(t *testing.T) {
 		if got, want := slices.Sorted(maps.Keys(feed.records)), slices.Sorted(maps.Keys(m.values())); !slices.Equal(got, want) {
 			t.Fatalf("the events leave %q, want %q", got, want)
 		}
-		if got, want := p.main.state.records.cache.Len(), len(feed.records); got != want {
+		if got, want := p.main.State().Records().Cache().Len(), len(feed.records); got != want {
 			t.Fatalf("%d records take memory, want %d", got, want)
 		}
 	})
-}
-
-func keyIn(db int, name string) string { return string(database.Key(db, []byte(name))) }
-
-// scanned returns the sorted keys of clients.
-func scanned(f *FSM) (keys []string) {
-	for cursor := op.ScanCursor(0, nil); len(cursor) > 0; {
-		res := f.Read(op.Scan{Cursor: cursor, Last: op.Slots - 1, Limit: op.MaxKeys}, 0, nil)
-		for _, it := range res.Items {
-			keys = append(keys, string(it.Key))
-		}
-		cursor = res.Next
-	}
-	slices.Sort(keys)
-	return keys
-}
-
-// backedUp returns the sorted keys of all records that a backup takes from a snapshot.
-func backedUp(t failer, snapshot []byte) (keys []string) {
-	t.Helper()
-	contents, err := Read(bytes.NewReader(snapshot), func(_ uint16, records []op.Adopted) error {
-		for _, r := range records {
-			keys = append(keys, string(r.Key))
-		}
-		return nil
-	})
-	if err != nil || contents.Records != uint64(len(keys)) {
-		t.Fatalf("%d records of %d, %v", len(keys), contents.Records, err)
-	}
-	slices.Sort(keys)
-	return keys
 }

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/lru"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
 )
 
@@ -33,12 +34,12 @@ func (x modelSession) check(t *rapid.T, got *sessions.Session) {
 	if got == nil {
 		t.Fatalf("no session, want %+v", x)
 	}
-	want := rawSession{id: got.ID(), owner: x.owner, ttl: x.ttl, deadline: x.deadline, floor: x.floor}
+	want := RawSession{Id: got.ID(), Owner: x.owner, Ttl: x.ttl, Deadline: x.deadline, Floor: x.floor}
 	for _, sequence := range slices.Sorted(maps.Keys(x.answers)) {
 		res := x.answers[sequence]
-		want.answers = append(want.answers, rawAnswer{sequence, res.AppendTo(nil)})
+		want.Answers = append(want.Answers, RawAnswer{sequence, res.AppendTo(nil)})
 	}
-	if !bytes.Equal(got.AppendTo(nil), want.encode()) {
+	if !bytes.Equal(got.AppendTo(nil), want.Encode()) {
 		t.Fatalf("session %+v, want %+v", got, want)
 	}
 }
@@ -69,7 +70,7 @@ func (m *model) pinned(keys map[string]bool) int64 {
 	sum := m.reserved
 	for k, it := range m.records {
 		if (it.Protected || keys[k]) && !m.past(it, m.time) {
-			sum += cost(k, string(it.Value))
+			sum += Cost(k, string(it.Value))
 		}
 	}
 	for _, x := range m.sessions {
@@ -269,7 +270,7 @@ func (m *model) attempt(parts []op.Op) ([]op.Result, *op.Error) {
 			writes = false // such as BITFIELD that adds 0
 		}
 		if writes {
-			changed[string(keyOf(w))] = true
+			changed[string(KeyOf(w))] = true
 		}
 		_, amends := o.(op.Expire)
 		grows := m.pinned(changed) > pinned || writes && !amends && o.Code() != op.CodeDelete
@@ -314,11 +315,16 @@ func (m *model) Room(grow int64, r op.Ration) *op.Error {
 	}
 	return nil
 }
+
 func (m *model) Cost(key, value int) int64 { return 64 + int64(key+value) }
-func (m *model) Together(run func())       { run() }
+
+func (m *model) Together(run func()) { run() }
+
 func (m *model) Surely(_ int64, run func()) *op.Error {
 	run()
 	return nil
 }
+
 func (m *model) Peek(key []byte) (op.Record, bool) { return m.Lookup(key) }
-func (m *model) LastVersion(slot uint16) uint64    { return m.versions[slot] }
+
+func (m *model) LastVersion(slot uint16) uint64 { return m.versions[slot] }

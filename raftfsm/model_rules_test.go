@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -14,21 +14,23 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/lru"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
 )
 
 // replicaPair is a state machine, and a replica of it that is restored from snapshots.
-type replicaPair struct{ main, other *FSM }
+type replicaPair struct{ main, other *raftfsm.FSM }
 
 func (p *replicaPair) apply(t *rapid.T, entry []byte) []op.Result {
-	results, again := applyEntry(t, p.main, entry), applyEntry(t, p.other, entry)
-	if p.main.Mark() != p.other.Mark() || !sameResults(results, again) {
-		t.Fatalf("the replicas differ:\n%s\n%s", dump(p.main), dump(p.other))
+	results, again := ApplyEntry(t, p.main, entry), ApplyEntry(t, p.other, entry)
+	if p.main.Mark() != p.other.Mark() || !SameResults(results, again) {
+		t.Fatalf("the replicas differ:\n%s\n%s", Dump(p.main), Dump(p.other))
 	}
 	return results
 }
 
-func (p *replicaPair) restore(t *rapid.T) { p.other = restored(t, persist(t, takeSnapshot(t, p.main))) }
+func (p *replicaPair) restore(t *rapid.T) { p.other = Restored(t, Persist(t, TakeSnapshot(t, p.main))) }
 
 // anyRules returns settings in which a MiB of quota is worth 256 bytes for each slot.
 func anyRules(t *rapid.T, limit int64, slots int, prefixes ...string) op.GroupSettings {
@@ -40,7 +42,7 @@ func anyRules(t *rapid.T, limit int64, slots int, prefixes ...string) op.GroupSe
 		}
 	}
 	level := rapid.SampledFrom([]uint64{compat.Newest, compat.Newest, compat.Newest, op.SafeEviction, op.Routine, op.MemoryRules}).Draw(t, "level")
-	return atLevel(level, op.GroupSettings{
+	return AtLevel(level, op.GroupSettings{
 		MaxBytes: rapid.Int64Range(limit/2, limit).Draw(t, "limit"), Epoch: 3,
 		Eviction: op.Eviction(rapid.Uint8Max(uint8(rule.NoEviction)).Draw(t, "policy")), Rules: op.NewGroupRules(rules, slots),
 	})
@@ -49,15 +51,15 @@ func anyRules(t *rapid.T, limit int64, slots int, prefixes ...string) op.GroupSe
 func TestReplicasAgreeUnderRules(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		p := replicaPair{limited(2500), limited(2500)}
+		p := replicaPair{Limited(2500), Limited(2500)}
 		t.Repeat(map[string]func(*rapid.T){
 			"restore": p.restore,
 			"configure": func(t *rapid.T) {
-				p.apply(t, entryOf(0, nil, op.Configure{Settings: anyRules(t, 3000, 1, "", "a", "{", "{s")}))
+				p.apply(t, EntryOf(0, nil, op.Configure{Settings: anyRules(t, 3000, 1, "", "a", "{", "{s")}))
 			},
 			"apply": func(t *rapid.T) {
 				for range 5 {
-					p.apply(t, anyEntry(p.main.Time(), p.main.state.sessions.Opened()).Draw(t, "entry").encode())
+					p.apply(t, anyEntry(p.main.Time(), p.main.State().Sessions().Opened()).Draw(t, "entry").encode())
 				}
 			},
 		})
@@ -162,9 +164,9 @@ func (m *rulesModel) write(o op.Op) {
 
 // step applies an operation. If it succeeds, it has the effect of a write, which may be nil.
 func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
-	s := m.main.state
-	crowded, settled := s.evictor.usage().Total()-flushedBytes(s)+mostGrowth > m.settings.MaxBytes, !s.records.classifying() && o.Code() != op.CodeConfigure
-	res := m.apply(t, entryOf(1, nil, o))[0]
+	s := m.main.State()
+	crowded, settled := s.Meter().Usage().Total()-flushedBytes(s)+mostGrowth > m.settings.MaxBytes, !s.Records().Order().Classifying() && o.Code() != op.CodeConfigure
+	res := m.apply(t, EntryOf(1, nil, o))[0]
 	if res.Err == nil && effect != nil {
 		m.write(effect)
 	}
@@ -175,12 +177,12 @@ func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
 		}
 		return used+mostGrowth/3 > m.quota(m.ruleOf(key))
 	}
-	if kindOf(res) == op.KindOutOfMemory && !crowded && !nearQuota(string(keyOf(o)), true) {
+	if KindOf(res) == op.KindOutOfMemory && !crowded && !nearQuota(string(KeyOf(o)), true) {
 		t.Fatalf("refused, though there is room: %v", res.Err)
 	}
 	left := maps.Clone(m.keys)
 	maps.DeleteFunc(left, func(key string, _ ruledKey) bool {
-		return s.records.ref(op.SlotOf([]byte(key)), []byte(key)).Stamp == 0
+		return s.Records().Ref(op.SlotOf([]byte(key)), []byte(key)).Stamp == 0
 	})
 	for key, k := range m.keys {
 		if _, stays := left[key]; stays {
@@ -198,7 +200,7 @@ func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
 			}
 		}
 	}
-	if len(left) < len(m.keys) && s.records.flushed != nil && !s.records.partitions.HasQuota() {
+	if len(left) < len(m.keys) && s.Records().Flushes().Pending() && !s.Records().Partitions().HasQuota() {
 		t.Fatalf("keys were evicted while flushed ones take memory: %+v", m.main.Stats())
 	}
 	m.keys = left
@@ -260,15 +262,15 @@ func (m *rulesModel) mayPreferVolatile(key string) bool {
 
 // checkKeys wants each key whole, measures it, and compares the counts of the rules.
 func (m *rulesModel) checkKeys(t *rapid.T) {
-	s := m.main.state
+	s := m.main.State()
 	for key, k := range m.keys {
-		root := s.records.ref(op.SlotOf([]byte(key)), []byte(key))
+		root := s.Records().Ref(op.SlotOf([]byte(key)), []byte(key))
 		length := len(root.Value)
 		if k.bytes = lru.Cost(len(key), length); k.list {
-			res := m.main.Read(op.Elements{Key: root.Key, Name: []byte("lrange"), Args: bytes.Fields([]byte("0 -1"))}, 0, nil)
+			res := Read(m.main, op.Elements{Key: root.Key, Name: []byte("lrange"), Args: bytes.Fields([]byte("0 -1"))}, 0, nil)
 			all, _ := res.ElementsHere()
 			length = len(all.List)
-			for _, page := range items(s.records.cache, root.Slot) {
+			for _, page := range Items(CacheOf(s), root.Slot) {
 				if bytes.HasPrefix(page.Key, op.AttachedKey(root.Slot, op.PageKind, root.Value[1:9])) {
 					k.bytes += lru.Cost(len(page.Key), len(page.Value))
 				}
@@ -282,8 +284,8 @@ func (m *rulesModel) checkKeys(t *rapid.T) {
 		t.Fatalf("%d keys, want %d", got, len(m.keys))
 	}
 	for i, got := range m.other.Rules().Rules {
-		countsFlushed := s.records.flushed != nil && (i == 0 || !m.settings.Tenants)
-		if keys, used, _ := m.usage(i); !s.records.classifying() && !countsFlushed && (got.Keys != keys || got.Bytes != used) {
+		countsFlushed := s.Records().Flushes().Pending() && (i == 0 || !m.settings.Tenants)
+		if keys, used, _ := m.usage(i); !s.Records().Order().Classifying() && !countsFlushed && (got.Keys != keys || got.Bytes != used) {
 			t.Fatalf("got %+v, want %d keys of %d bytes", got, keys, used)
 		}
 	}
@@ -296,7 +298,7 @@ func (m *rulesModel) configure(t *rapid.T) {
 	rules, _, _ := m.settings.Rules.Decode()
 	m.rules = append([]rule.Rule{{}}, rules...)
 	for i := range rules {
-		got := m.main.Read(op.MeasureRule{Rules: m.settings.Rules, Index: i}, 0, nil)
+		got := Read(m.main, op.MeasureRule{Rules: m.settings.Rules, Index: i}, 0, nil)
 		if _, want, _ := m.usage(i + 1); got.Number != want {
 			t.Fatalf("%+v would have %d bytes, want %d", rules[i], got.Number, want)
 		}
@@ -308,7 +310,7 @@ func (m *rulesModel) configure(t *rapid.T) {
 func (m *rulesModel) transact(t *rapid.T) {
 	if push := m.prepared; push != nil {
 		m.prepared, m.locked = nil, ""
-		m.step(t, op.Finish{Attempt: attemptOf(1, m.attempts), Commit: true, Forget: true}, push)
+		m.step(t, op.Finish{Attempt: AttemptOf(1, m.attempts), Commit: true, Forget: true}, push)
 		return
 	}
 	push, ok := anyRuledWrite(t).(op.Element)
@@ -317,7 +319,7 @@ func (m *rulesModel) transact(t *rapid.T) {
 	}
 	m.attempts++
 	m.prepared, m.locked = push, string(push.Key)
-	if m.step(t, op.Prepare{Attempt: attemptOf(1, m.attempts), Ops: []op.Op{push}}, nil).Err != nil {
+	if m.step(t, op.Prepare{Attempt: AttemptOf(1, m.attempts), Ops: []op.Op{push}}, nil).Err != nil {
 		m.prepared, m.locked = nil, ""
 	}
 }
@@ -328,7 +330,7 @@ func (m *rulesModel) flush(t *rapid.T) {
 		m.flushed = true
 		maps.DeleteFunc(m.keys, func(key string, _ ruledKey) bool { return key != m.locked })
 	}
-	res := m.step(t, flushOf(allDatabases, rapid.SampledFrom([]int{0, 0, 100}).Draw(t, "limit")), nil)
+	res := m.step(t, FlushOf(AllDatabases, rapid.SampledFrom([]int{0, 0, 100}).Draw(t, "limit")), nil)
 	if want := !m.settings.Compact || m.locked != ""; res.Unmet != want {
 		t.Fatalf("flush: %+v, want unmet %v", res, want)
 	}
@@ -352,7 +354,7 @@ func (m *rulesModel) settle(t *rapid.T) {
 func TestEvictionsFollowPoliciesAndRules(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		m := &rulesModel{replicaPair: replicaPair{limited(1 << 20), limited(1 << 20)}, keys: map[string]ruledKey{}}
+		m := &rulesModel{replicaPair: replicaPair{Limited(1 << 20), Limited(1 << 20)}, keys: map[string]ruledKey{}}
 		m.configure(t)
 		write := func(t *rapid.T) {
 			for range 6 {
@@ -376,8 +378,8 @@ func TestEvictionsFollowPoliciesAndRules(t *testing.T) {
 			m.step(t, op.Delete{Key: []byte(key)}, op.Delete{Key: []byte(key)})
 		}
 		m.settle(t)
-		if s := m.main.state; s.evictor.usage().Total() != 0 || hasLeftoverCounts(s) {
-			t.Fatalf("%d bytes are left without keys: %+v", s.evictor.usage().Total(), s.records.partitions)
+		if s := m.main.State(); s.Meter().Usage().Total() != 0 || HasLeftoverCounts(s) {
+			t.Fatalf("%d bytes are left without keys: %+v", s.Meter().Usage().Total(), s.Records().Partitions())
 		}
 	})
 }

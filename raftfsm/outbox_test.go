@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -9,49 +9,28 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
-
-var orders = []byte("orders")
-
-func emit(key string, body []byte, keep int64) op.Emit {
-	return op.Emit{Key: []byte(key), Outbox: orders, Body: body, Keep: keep}
-}
-
-// unread returns the events that a group has not handled, and how many are missing before the first one.
-func unread(t testing.TB, f *FSM, clock int64, group string) (bodies []string, missed uint64) {
-	t.Helper()
-	res, _ := f.ReadInto(nil, op.ReadEvents{Outbox: orders, Group: []byte(group), Last: op.Slots - 1, Limit: op.MaxKeys}, clock, nil)
-	parts, err := op.DecodeEventParts(res.Detail)
-	if err != nil || res.Err != nil {
-		t.Fatal(err, res.Err)
-	}
-	for _, p := range parts {
-		missed += p.Missed
-		for _, e := range p.Events {
-			bodies = append(bodies, string(e.Body))
-		}
-	}
-	return bodies, missed
-}
 
 // TestEventsMakeRoomTheOldestFirst: they never keep a write from being done, and the newest ones stay as long as they have no more than
 // their share.
 func TestEventsMakeRoomTheOldestFirst(t *testing.T) {
 	t.Parallel()
-	f := newFSM()
-	do(t, f, 1, op.Configure{Settings: current(op.GroupSettings{MaxBytes: op.MinMaxBytes, Epoch: 1})})
+	f := NewFSM()
+	Do(t, f, 1, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: op.MinMaxBytes, Epoch: 1})})
 	value := bytes.Repeat([]byte("v"), 1000)
 	for i := range 2000 {
-		if res := do(t, f, 2, emit("a", fmt.Appendf(nil, "%04d%s", i, value), 60_000))[0]; res.Err != nil {
+		if res := Do(t, f, 2, Emit("a", fmt.Appendf(nil, "%04d%s", i, value), 60_000))[0]; res.Err != nil {
 			t.Fatalf("event %d is refused: %v", i, res.Err)
 		}
 	}
 	for i := range 3000 { // other records take what events have beyond their share, and no more
-		if res := do(t, f, 3, op.Set{Key: fmt.Appendf(nil, "k%d", i), Value: value})[0]; res.Err != nil {
+		if res := Do(t, f, 3, op.Set{Key: fmt.Appendf(nil, "k%d", i), Value: value})[0]; res.Err != nil {
 			t.Fatal(res.Err)
 		}
 	}
-	bodies, missed := unread(t, f, 4, "mail")
+	bodies, missed := Unread(t, f, 4, "mail")
 	share := op.MinMaxBytes / 4 / 1200
 	if len(bodies) < share || len(bodies) > share*5/4 || int(missed)+len(bodies) != 2000 || bodies[len(bodies)-1][:4] != "1999" {
 		t.Errorf("%d events are left, and %d are missing; want about %d left", len(bodies), missed, share)
@@ -62,7 +41,7 @@ func TestEventsMakeRoomTheOldestFirst(t *testing.T) {
 func TestAGroupReadsEachEventInOrder(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
-		f, now := newFSM(), int64(1)
+		f, now := NewFSM(), int64(1)
 		emitted, handled := 0, 0
 		type claim struct {
 			token       uint64
@@ -73,10 +52,10 @@ func TestAGroupReadsEachEventInOrder(t *testing.T) {
 		part := op.SlotOf([]byte("a"))
 		take := func(r op.EventReader) op.Item {
 			r.OnSlot = part
-			return do(t, f, now, op.TakeEvents{Outbox: orders, Group: []byte("mail"), Parts: []op.EventReader{r}})[0].Items[0]
+			return Do(t, f, now, op.TakeEvents{Outbox: Orders, Group: []byte("mail"), Parts: []op.EventReader{r}})[0].Items[0]
 		}
 		read := func() []op.EventPart {
-			res, _ := f.ReadInto(nil, op.ReadEvents{Outbox: orders, Group: []byte("mail"), First: part, Last: part, From: part, Limit: 3}, now, nil)
+			res, _ := f.ReadInto(nil, op.ReadEvents{Outbox: Orders, Group: []byte("mail"), First: part, Last: part, From: part, Limit: 3}, now, nil)
 			parts, err := op.DecodeEventParts(res.Detail)
 			if err != nil {
 				rt.Fatal(err)
@@ -85,7 +64,7 @@ func TestAGroupReadsEachEventInOrder(t *testing.T) {
 		}
 		rt.Repeat(map[string]func(*rapid.T){
 			"emit": func(*rapid.T) {
-				do(t, f, now, emit("a", fmt.Append(nil, emitted), 1<<30))
+				Do(t, f, now, Emit("a", fmt.Append(nil, emitted), 1<<30))
 				emitted++
 			},
 			"time": func(rt *rapid.T) { now += rapid.Int64Range(0, 40).Draw(rt, "ms") },
@@ -142,10 +121,10 @@ func TestAGroupReadsEachEventInOrder(t *testing.T) {
 
 func TestTheHeadOfAnEventHasNoBody(t *testing.T) {
 	t.Parallel()
-	f := limitedAt(compat.Newest, op.DefaultMaxBytes)
-	do(t, f, 1, emit("order", make([]byte, 1<<20), 60_000))
-	do(t, f, 1, emit("order", []byte("second"), 60_000))
-	res, _ := f.ReadAt(0, op.ReadEvents{Outbox: orders, Group: []byte("mail"), Last: op.Slots - 1}, Reading{Clock: 1, Reader: new(stingyReader)})
+	f := LimitedAt(compat.Newest, op.DefaultMaxBytes)
+	Do(t, f, 1, Emit("order", make([]byte, 1<<20), 60_000))
+	Do(t, f, 1, Emit("order", []byte("second"), 60_000))
+	res, _ := f.ReadAt(0, op.ReadEvents{Outbox: Orders, Group: []byte("mail"), Last: op.Slots - 1}, raftfsm.Reading{Clock: 1, Reader: new(StingyReader)})
 	parts, err := op.DecodeEventParts(res.Detail)
 	if err != nil || len(parts) != 1 || len(parts[0].Events) != 1 || len(res.Detail) > 64 {
 		t.Errorf("got %d parts in %d bytes, with %v and %v; want one short event", len(parts), len(res.Detail), res.Err, err)

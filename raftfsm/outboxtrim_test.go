@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"fmt"
@@ -8,15 +8,16 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // TestATrimRemovesOnlyWhatAllGroupsHaveHandled compares one part of an outbox with a list of its events.
 func TestATrimRemovesOnlyWhatAllGroupsHaveHandled(t *testing.T) {
 	t.Parallel()
 	slot := op.SlotOf([]byte("a"))
-	parts := op.OutboxParts{Outbox: orders, First: slot, Last: slot}
+	parts := op.OutboxParts{Outbox: Orders, First: slot, Last: slot}
 	rapid.Check(t, func(rt *rapid.T) {
-		f, now := newFSM(), int64(1)
+		f, now := NewFSM(), int64(1)
 		var bodies []string
 		var numbers []uint64
 		var times []int64
@@ -32,13 +33,13 @@ func TestATrimRemovesOnlyWhatAllGroupsHaveHandled(t *testing.T) {
 		rt.Repeat(map[string]func(*rapid.T){
 			"emit": func(*rapid.T) {
 				body := fmt.Sprint(len(bodies))
-				numbers = append(numbers, uint64(do(t, f, now, emit("a", []byte(body), op.DefaultKeep))[0].Number))
+				numbers = append(numbers, uint64(Do(t, f, now, Emit("a", []byte(body), op.DefaultKeep))[0].Number))
 				bodies = append(bodies, body)
 				times = append(times, now)
 			},
 			"time": func(rt *rapid.T) {
 				now += rapid.Int64Range(0, 2*op.MaxKeep).Draw(rt, "ms")
-				do(t, f, now, op.Sweep{Limit: 100})
+				Do(t, f, now, op.Sweep{Limit: 100})
 			},
 			"handle": func(rt *rapid.T) {
 				group := groups.Draw(rt, "group")
@@ -48,7 +49,7 @@ func TestATrimRemovesOnlyWhatAllGroupsHaveHandled(t *testing.T) {
 				}
 				take := func(r op.EventReader) op.Item {
 					r.OnSlot = slot
-					return do(t, f, now, op.TakeEvents{Outbox: orders, Group: []byte(group), Parts: []op.EventReader{r}})[0].Items[0]
+					return Do(t, f, now, op.TakeEvents{Outbox: Orders, Group: []byte(group), Parts: []op.EventReader{r}})[0].Items[0]
 				}
 				token := take(op.EventReader{Next: cursor(group), Lease: 10}).Version
 				handled[group] = rapid.IntRange(from+1, len(bodies)).Draw(rt, "to")
@@ -58,7 +59,7 @@ func TestATrimRemovesOnlyWhatAllGroupsHaveHandled(t *testing.T) {
 			},
 			"forget": func(rt *rapid.T) {
 				group := groups.Draw(rt, "group")
-				if got := do(t, f, now, op.DropOutbox{OutboxParts: parts, Group: []byte(group)})[0].Found; got != (handled[group] > 0) {
+				if got := Do(t, f, now, op.DropOutbox{OutboxParts: parts, Group: []byte(group)})[0].Found; got != (handled[group] > 0) {
 					rt.Fatalf("the group existed: %v", got)
 				}
 				delete(handled, group)
@@ -73,18 +74,18 @@ func TestATrimRemovesOnlyWhatAllGroupsHaveHandled(t *testing.T) {
 					first++
 				}
 				trim := op.TrimOutbox{OutboxParts: parts, Groups: [][]byte{[]byte(named)}, Age: age}
-				if got := do(t, f, now, trim)[0].Number; got != int64(first-before) {
+				if got := Do(t, f, now, trim)[0].Number; got != int64(first-before) {
 					rt.Fatalf("%d events are removed; want %d", got, first-before)
 				}
 			},
 			"": func(rt *rapid.T) {
-				if got, _ := unread(t, f, now, ""); !slices.Equal(got, bodies[first:]) {
+				if got, _ := Unread(t, f, now, ""); !slices.Equal(got, bodies[first:]) {
 					rt.Fatalf("the events are %v; want %v", got, bodies[first:])
 				}
 			},
 		})
-		do(t, f, now, op.DropOutbox{OutboxParts: parts})
-		if left := f.state.records.attached.records; left != 0 {
+		Do(t, f, now, op.DropOutbox{OutboxParts: parts})
+		if left := AttachedRecords(f.State()); left != 0 {
 			rt.Fatalf("a drop leaves %d records", left)
 		}
 	})
@@ -92,18 +93,18 @@ func TestATrimRemovesOnlyWhatAllGroupsHaveHandled(t *testing.T) {
 
 func TestAnEventExpiresNoEarlierThanTheOneBefore(t *testing.T) {
 	t.Parallel()
-	f := newFSM()
-	do(t, f, 1, emit("a", []byte("expires"), 10), emit("a", []byte("waits"), op.DefaultKeep), emit("a", []byte("behind"), 10))
-	if got, _ := unread(t, f, 2*op.MaxKeep, "mail"); !slices.Equal(got, []string{"waits", "behind"}) {
+	f := NewFSM()
+	Do(t, f, 1, Emit("a", []byte("expires"), 10), Emit("a", []byte("waits"), op.DefaultKeep), Emit("a", []byte("behind"), 10))
+	if got, _ := Unread(t, f, 2*op.MaxKeep, "mail"); !slices.Equal(got, []string{"waits", "behind"}) {
 		t.Errorf("the events are %v", got)
 	}
 }
 
 func TestDefaultEventsExpireAtLevel60(t *testing.T) {
 	t.Parallel()
-	f := limitedAt(60, op.DefaultMaxBytes)
-	do(t, f, 1, emit("a", []byte("v"), op.DefaultKeep))
-	if got, _ := unread(t, f, op.DefaultKeep+2, "mail"); len(got) > 0 {
+	f := LimitedAt(60, op.DefaultMaxBytes)
+	Do(t, f, 1, Emit("a", []byte("v"), op.DefaultKeep))
+	if got, _ := Unread(t, f, op.DefaultKeep+2, "mail"); len(got) > 0 {
 		t.Errorf("the events are %v; the entries of 1.5 must replay unchanged", got)
 	}
 }

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -11,15 +11,10 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
 )
-
-// stringPage is how many bytes of a string a page covers.
-const stringPage = 8160
-
-func withPagedStrings(limit int64, policy rule.Policy, rules ...rule.Rule) *FSM {
-	return New(Config{Group: "g", Settings: withRules(limit, policy, rules...).Settings})
-}
 
 func setRange(key string, at int, part []byte) op.Splice {
 	return op.Splice{Key: []byte(key), At: int64(at), Part: part, Max: 64 << 20}
@@ -31,28 +26,26 @@ func onText(key, line string) op.Op {
 	return o
 }
 
-func ones(n int) []byte { return bytes.Repeat([]byte{0xff}, n) }
-
-func isPaged(f *FSM, key string) bool {
-	rec, _ := f.state.Peek([]byte(key))
+func isPaged(f *raftfsm.FSM, key string) bool {
+	rec, _ := f.State().Peek([]byte(key))
 	return rec.IsPagedString()
 }
 
 // wantEmpty sweeps, and fails if anything is left.
-func wantEmpty(t *testing.T, f *FSM, now int64) {
+func wantEmpty(t *testing.T, f *raftfsm.FSM, now int64) {
 	t.Helper()
-	do(t, f, now, op.Sweep{Limit: 100_000})
-	if s := f.state; s.evictor.usage().Total() != 0 || hasLeftoverCounts(s) {
-		t.Errorf("%d bytes are left: %+v", s.evictor.usage().Total(), s.records.partitions)
+	Do(t, f, now, op.Sweep{Limit: 100_000})
+	if s := f.State(); s.Meter().Usage().Total() != 0 || HasLeftoverCounts(s) {
+		t.Errorf("%d bytes are left: %+v", s.Meter().Usage().Total(), s.Records().Partitions())
 	}
 }
 
 // randomStringOp returns a function that makes the operation for a replica, given the present state of the key there.
 func randomStringOp(random *rand.Rand, key string) func(now op.Result) op.Op {
 	k := []byte(key)
-	position := func() int { return max(0, stringPage*random.IntN(16)+random.IntN(19)-9) }
+	position := func() int { return max(0, StringPage*random.IntN(16)+random.IntN(19)-9) }
 	at, to := position(), position()
-	part := bytes.Repeat([]byte{[]byte{0, 0xff, byte(random.Uint32())}[random.IntN(3)]}, []int{0, 1, 20, stringPage, 20_000}[random.IntN(5)])
+	part := bytes.Repeat([]byte{[]byte{0, 0xff, byte(random.Uint32())}[random.IntN(3)]}, []int{0, 1, 20, StringPage, 20_000}[random.IntN(5)])
 	bit := 8*at + random.IntN(8)
 	fixed := []op.Op{
 		setRange(key, at, part), setRange(key, at, part), setRange(key, op.AtEnd, part),
@@ -66,7 +59,7 @@ func randomStringOp(random *rand.Rand, key string) func(now op.Result) op.Op {
 		op.GetRange{Key: k, Start: int64(at), End: int64(to)}, op.GetRange{Key: k, Start: int64(-at), End: -1},
 		op.Stat{Key: k}, op.Expire{Key: k, TTL: random.Int64N(60), Lock: true},
 		op.Delete{Key: k, Cond: op.Cond{Kind: op.CondAbsent, Show: true}},
-		[]op.Op{op.Delete{Key: k}, op.Set{Key: k, Value: ones(at), Sticky: to%2 == 0, Protect: to%2 == 1 && at%3 == 0}}[random.IntN(2)],
+		[]op.Op{op.Delete{Key: k}, op.Set{Key: k, Value: Ones(at), Sticky: to%2 == 0, Protect: to%2 == 1 && at%3 == 0}}[random.IntN(2)],
 	}
 	choice := random.IntN(len(fixed) + 4)
 	return func(now op.Result) op.Op {
@@ -107,32 +100,32 @@ func withoutVersions(res op.Result) op.Result {
 // TestPagedStringsAnswerAsFlatOnes runs the same operations with and without the setting Compact.
 func TestPagedStringsAnswerAsFlatOnes(t *testing.T) {
 	t.Parallel()
-	settings := withRules(64<<20, rule.NoEviction).Settings
-	paged := New(Config{Settings: settings})
+	settings := WithRules(64<<20, rule.NoEviction).Settings
+	paged := raftfsm.New(raftfsm.Config{Settings: settings})
 	settings.Compact = false
-	flat := New(Config{Settings: settings})
+	flat := raftfsm.New(raftfsm.Config{Settings: settings})
 	random, keys, pagedSteps := rand.New(rand.NewPCG(1, 2)), []string{"{s}a", "{s}b"}, 0
 	slot := op.SlotOf([]byte(keys[0]))
 	const steps = 800
 	for now := int64(1); now <= steps; now++ {
 		key := keys[random.IntN(len(keys))]
 		opFor, form := randomStringOp(random, key), random.IntN(4)
-		step := func(f *FSM) (results []op.Result) {
-			o := opFor(get(f, key, now))
+		step := func(f *raftfsm.FSM) (results []op.Result) {
+			o := opFor(Get(f, key, now))
 			switch write, writes := o.(op.Write); {
 			case form == 0:
-				results = do(t, f, now, op.Txn{Then: []op.Op{o, op.Get{Key: []byte(key)}}})
+				results = Do(t, f, now, op.Txn{Then: []op.Op{o, op.Get{Key: []byte(key)}}})
 			case form == 1:
-				attempt := attemptOf(1, uint64(now))
-				results = do(t, f, now, op.Prepare{Attempt: attempt, Ops: []op.Op{o}}, op.Finish{Attempt: attempt, Commit: true, Forget: true})[:1]
+				attempt := AttemptOf(1, uint64(now))
+				results = Do(t, f, now, op.Prepare{Attempt: attempt, Ops: []op.Op{o}}, op.Finish{Attempt: attempt, Commit: true, Forget: true})[:1]
 			case writes:
-				results = do(t, f, now, write)
+				results = Do(t, f, now, write)
 			default:
-				results = append(results, f.Read(o.(op.Read), now, nil))
+				results = append(results, Read(f, o.(op.Read), now, nil))
 			}
-			results = append(results, get(f, key, now), f.Read(op.MGet{Keys: [][]byte{[]byte(key)}}, now, nil),
-				f.Read(op.Scan{Prefix: []byte(key), Cursor: op.ScanCursor(slot, nil), Last: slot, Limit: 9, Values: now%2 == 0}, now, nil))
-			return append(results, do(t, f, now, op.Txn{Compares: []op.Compare{{Key: []byte(key), Cond: op.Cond{Kind: op.CondAbsent, Show: true}}}})...)
+			results = append(results, Get(f, key, now), Read(f, op.MGet{Keys: [][]byte{[]byte(key)}}, now, nil),
+				Read(f, op.Scan{Prefix: []byte(key), Cursor: op.ScanCursor(slot, nil), Last: slot, Limit: 9, Values: now%2 == 0}, now, nil))
+			return append(results, Do(t, f, now, op.Txn{Compares: []op.Compare{{Key: []byte(key), Cond: op.Cond{Kind: op.CondAbsent, Show: true}}}})...)
 		}
 		got, want := step(paged), step(flat)
 		for i := range got {
@@ -147,13 +140,13 @@ func TestPagedStringsAnswerAsFlatOnes(t *testing.T) {
 			pagedSteps++
 		}
 		if now%100 == 0 {
-			paged = restored(t, persist(t, takeSnapshot(t, paged)))
+			paged = Restored(t, Persist(t, TakeSnapshot(t, paged)))
 		}
 	}
 	if pagedSteps < steps/3 {
 		t.Errorf("only %d of %d steps have left a string in pages", pagedSteps, steps)
 	}
-	do(t, paged, steps, op.Delete{Key: []byte(keys[0])}, op.Delete{Key: []byte(keys[1])})
+	Do(t, paged, steps, op.Delete{Key: []byte(keys[0])}, op.Delete{Key: []byte(keys[1])})
 	wantEmpty(t, paged, steps)
 }
 
@@ -162,22 +155,22 @@ func TestPagedStringsStayWholeInAFullGroup(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
 	const keys, limit = 10, 3 << 19
-	random, f := rand.New(rand.NewPCG(3, 4)), withPagedStrings(limit, rule.StringsLRU)
-	other, model, refusals := restored(t, persist(t, takeSnapshot(t, f))), map[string][]byte{}, 0
+	random, f := rand.New(rand.NewPCG(3, 4)), WithPagedStrings(limit, rule.StringsLRU)
+	other, model, refusals := Restored(t, Persist(t, TakeSnapshot(t, f))), map[string][]byte{}, 0
 	key := func(i int) string { return fmt.Sprint([]string{"a:", "b:"}[i%2], i%keys) }
 	policy := func() rule.Policy { return rule.Policy(random.IntN(int(rule.NoEviction) + 1)) }
 	both := func(now int64, ops ...op.Write) []op.Result {
-		results := do(t, f, now, ops...)
-		if !sameResults(results, do(t, other, now, ops...)) || f.Mark() != other.Mark() {
+		results := Do(t, f, now, ops...)
+		if !SameResults(results, Do(t, other, now, ops...)) || f.Mark() != other.Mark() {
 			t.Fatalf("the replicas differ at step %d", now)
 		}
 		return results
 	}
 	for now := int64(1); now <= 300; now++ {
 		if now%25 == 0 {
-			other = restored(t, persist(t, takeSnapshot(t, f)))
-			settings := withRules(limit, policy(), rule.Rule{Prefix: "a:", Evict: policy().String(), MaxBytes: random.Int64N(2) << 20}).Settings
-			both(now, op.Configure{Settings: []op.GroupSettings{settings, withRules(limit, rule.Policy(now/25%2)).Settings}[random.IntN(2)]})
+			other = Restored(t, Persist(t, TakeSnapshot(t, f)))
+			settings := WithRules(limit, policy(), rule.Rule{Prefix: "a:", Evict: policy().String(), MaxBytes: random.Int64N(2) << 20}).Settings
+			both(now, op.Configure{Settings: []op.GroupSettings{settings, WithRules(limit, rule.Policy(now/25%2)).Settings}[random.IntN(2)]})
 		}
 		i := random.IntN(keys)
 		both(now, []op.Write{op.Sweep{Limit: 2}, op.Expire{Key: []byte(key(i)), TTL: 1 + random.Int64N(40)}, op.Delete{Key: []byte(key(i + 3))}}[random.IntN(3)])
@@ -186,11 +179,11 @@ func TestPagedStringsStayWholeInAFullGroup(t *testing.T) {
 			writes = append(writes, setRange(key(i+n), random.IntN(400_000), bytes.Repeat([]byte{byte(now)}, random.IntN(200_000))))
 		}
 		for name := range model {
-			if !get(f, name, now).Found {
+			if !Get(f, name, now).Found {
 				delete(model, name)
 			}
 		}
-		attempt := attemptOf(1, uint64(now))
+		attempt := AttemptOf(1, uint64(now))
 		var res op.Result
 		switch {
 		case len(writes) == 1:
@@ -198,7 +191,7 @@ func TestPagedStringsStayWholeInAFullGroup(t *testing.T) {
 		case now%2 == 0:
 			res = both(now, op.Txn{Then: writes})[0]
 		default:
-			res = both(now, op.Prepare{Attempt: attempt, Ops: writes}, kilo("other", 0), op.Delete{Key: kilo("other", 0).Key}, op.Finish{Attempt: attempt, Commit: true, Forget: true})[0]
+			res = both(now, op.Prepare{Attempt: attempt, Ops: writes}, Kilo("other", 0), op.Delete{Key: Kilo("other", 0).Key}, op.Finish{Attempt: attempt, Commit: true, Forget: true})[0]
 		}
 		if res.Err != nil {
 			refusals++
@@ -212,19 +205,19 @@ func TestPagedStringsStayWholeInAFullGroup(t *testing.T) {
 			model[string(s.Key)] = value
 		}
 		for name, want := range model {
-			if got := get(f, name, now); got.Found && !bytes.Equal(got.Value, want) {
+			if got := Get(f, name, now); got.Found && !bytes.Equal(got.Value, want) {
 				t.Fatalf("step %d: %s differs from the model", now, name)
 			}
 		}
-		if used := f.state.evictor.usage().Total(); used > f.state.records.limits().Max()+f.state.records.limits().Margin() {
+		if used := f.State().Meter().Usage().Total(); used > f.State().Meter().Limits().Max()+f.State().Meter().Limits().Margin() {
 			t.Fatalf("step %d: the group has %d bytes, want at most %d", now, used, limit)
 		}
 	}
-	if f.state.records.counts.evicted == 0 || refusals == 0 {
-		t.Errorf("%d evictions and %d refusals, want some of each", f.state.records.counts.evicted, refusals)
+	if f.State().Records().Observers().Counts().Evicted == 0 || refusals == 0 {
+		t.Errorf("%d evictions and %d refusals, want some of each", f.State().Records().Observers().Counts().Evicted, refusals)
 	}
 	for i := range keys {
-		do(t, f, 1000, op.Delete{Key: []byte(key(i))})
+		Do(t, f, 1000, op.Delete{Key: []byte(key(i))})
 	}
 	wantEmpty(t, f, 1000)
 }
@@ -233,11 +226,11 @@ func TestAPagedStringIsEvictedWheneverAFlatOneIs(t *testing.T) {
 	t.Parallel()
 	for policy := range rule.NoEviction + 1 {
 		for _, ttl := range []int64{0, 1000} {
-			f := withPagedStrings(1<<20, policy)
-			do(t, f, 1, setRange("k", 0, ones(600_000)), op.Expire{Key: []byte("k"), TTL: ttl})
-			res := do(t, f, 1, op.Set{Key: []byte("next"), Value: ones(600_000)})[0]
+			f := WithPagedStrings(1<<20, policy)
+			Do(t, f, 1, setRange("k", 0, Ones(600_000)), op.Expire{Key: []byte("k"), TTL: ttl})
+			res := Do(t, f, 1, op.Set{Key: []byte("next"), Value: Ones(600_000)})[0]
 			want := policy.Evicts(false, ttl != 0)
-			if evicted := !get(f, "k", 1).Found; evicted != want || (res.Err == nil) != want {
+			if evicted := !Get(f, "k", 1).Found; evicted != want || (res.Err == nil) != want {
 				t.Errorf("%v, ttl %d: evicted: %v, the next write: %v; want evicted: %v", policy, ttl, evicted, res.Err, want)
 			}
 		}
@@ -247,8 +240,8 @@ func TestAPagedStringIsEvictedWheneverAFlatOneIs(t *testing.T) {
 func TestAPagedStringCannotOutgrowItsGroup(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []rule.Policy{rule.StringsLRU, rule.NoEviction} {
-		f := withPagedStrings(1<<20, policy)
-		results := do(t, f, 1, setRange("k", 0, ones(900_000)), setRange("k", op.AtEnd, ones(200_000)), setRange("k", 5, make([]byte, 500_000)))
+		f := WithPagedStrings(1<<20, policy)
+		results := Do(t, f, 1, setRange("k", 0, Ones(900_000)), setRange("k", op.AtEnd, Ones(200_000)), setRange("k", 5, make([]byte, 500_000)))
 		if !results[1].Err.Is(op.ErrOutOfMemory) || results[2].Err != nil || results[2].Number != 900_000 {
 			t.Errorf("%v: growing: %v, then changing: %+v; want no room, then 900000 bytes", policy, results[1].Err, results[2])
 		}
@@ -257,11 +250,11 @@ func TestAPagedStringCannotOutgrowItsGroup(t *testing.T) {
 
 func TestAWriteToAPagedStringTouchesFewRecords(t *testing.T) {
 	t.Parallel()
-	f, key := withPagedStrings(8<<20, rule.StringsLRU), []byte("k")
-	do(t, f, 1, op.Set{Key: key, Value: ones(2 << 20)}, setRange("k", 0, []byte{1}))
-	for _, it := range items(f.state.records.cache, op.SlotOf(key)) {
-		if len(it.Value) > stringPage {
-			t.Fatalf("a record has %d bytes, want at most %d", len(it.Value), stringPage)
+	f, key := WithPagedStrings(8<<20, rule.StringsLRU), []byte("k")
+	Do(t, f, 1, op.Set{Key: key, Value: Ones(2 << 20)}, setRange("k", 0, []byte{1}))
+	for _, it := range Items(CacheOf(f.State()), op.SlotOf(key)) {
+		if len(it.Value) > StringPage {
+			t.Fatalf("a record has %d bytes, want at most %d", len(it.Value), StringPage)
 		}
 	}
 	var touched atomic.Int64
@@ -272,7 +265,7 @@ func TestAWriteToAPagedStringTouchesFewRecords(t *testing.T) {
 		op.GetRange{Key: key, Start: 1 << 20, End: 1<<20 + 9}, op.Stat{Key: key}, op.Expire{Key: key, TTL: 1000}, op.Delete{Key: key},
 	} {
 		touched.Store(0)
-		if res := do(t, f, 1, op.Series{Ops: []op.Op{o}})[0].Results[0]; res.Err != nil || touched.Load() > 25 {
+		if res := Do(t, f, 1, op.Series{Ops: []op.Op{o}})[0].Results[0]; res.Err != nil || touched.Load() > 25 {
 			t.Errorf("%.80s: %v, %d records; want at most 25", fmt.Sprint(o), res.Err, touched.Load())
 		}
 	}
@@ -281,56 +274,56 @@ func TestAWriteToAPagedStringTouchesFewRecords(t *testing.T) {
 
 func TestAStringBeyondAMessageIsReadOnlyInParts(t *testing.T) {
 	t.Parallel()
-	f, key := withPagedStrings(1<<20, rule.StringsLRU), []byte("k")
-	if res := do(t, f, 1, setRange("k", 64<<20-1, []byte("z")), setRange("k", op.AtEnd, []byte("z"))); res[0].Err != nil || !res[1].Err.Is(op.ErrRefused) {
+	f, key := WithPagedStrings(1<<20, rule.StringsLRU), []byte("k")
+	if res := Do(t, f, 1, setRange("k", 64<<20-1, []byte("z")), setRange("k", op.AtEnd, []byte("z"))); res[0].Err != nil || !res[1].Err.Is(op.ErrRefused) {
 		t.Fatalf("the last byte: %v, one more: %v; want only that refused", res[0].Err, res[1].Err)
 	}
 	for _, o := range []op.Read{op.Get{Key: key}, op.MGet{Keys: [][]byte{key}}, op.GetRange{Key: key, End: op.MaxValueLimit}} {
-		if res := f.Read(o, 1, nil); !res.Err.AnswerTooLarge() {
+		if res := Read(f, o, 1, nil); !res.Err.AnswerTooLarge() {
 			t.Errorf("%s: %v, want too large an answer", o.Code(), res.Err)
 		}
 	}
 	scan := op.Scan{Cursor: op.ScanCursor(0, nil), Last: op.Slots - 1, Limit: 9, Values: true}
-	if res := f.Read(scan, 1, nil); res.Err == nil || !strings.Contains(res.Err.Message, `key "k"`) {
+	if res := Read(f, scan, 1, nil); res.Err == nil || !strings.Contains(res.Err.Message, `key "k"`) {
 		t.Errorf("a scan with values: %v, want a refusal that names the key", res.Err)
 	}
-	if res := f.Read(op.GetRange{Key: key, Start: -2, End: -1}, 1, nil); string(res.Value) != "\x00z" {
+	if res := Read(f, op.GetRange{Key: key, Start: -2, End: -1}, 1, nil); string(res.Value) != "\x00z" {
 		t.Errorf("the end: %q, %v", res.Value, res.Err)
 	}
 }
 
 func TestAProtectedStringStaysFlat(t *testing.T) {
 	t.Parallel()
-	f := withPagedStrings(64<<20, rule.StringsLRU)
-	results := do(t, f, 1, op.Set{Key: []byte("k"), Protect: true}, setRange("k", 100_000, ones(1)), setRange("k", op.MaxValueLimit, ones(1)))
-	if rec, _ := f.state.Peek([]byte("k")); !rec.Protected || len(rec.Value) != 100_001 || !results[2].Err.Is(op.ErrRefused) {
+	f := WithPagedStrings(64<<20, rule.StringsLRU)
+	results := Do(t, f, 1, op.Set{Key: []byte("k"), Protect: true}, setRange("k", 100_000, Ones(1)), setRange("k", op.MaxValueLimit, Ones(1)))
+	if rec, _ := f.State().Peek([]byte("k")); !rec.Protected || len(rec.Value) != 100_001 || !results[2].Err.Is(op.ErrRefused) {
 		t.Errorf("protected: %v, %d bytes, beyond the limit: %v", rec.Protected, len(rec.Value), results[2].Err)
 	}
 }
 
 func TestALockedPagedStringIsNeitherEvictedNorExpired(t *testing.T) {
 	t.Parallel()
-	f, key := withPagedStrings(1<<20, rule.StringsLRU), []byte("k")
-	do(t, f, 1, setRange("k", 0, ones(100_000)), op.Expire{Key: key, TTL: 100})
-	edit := op.Edit{Key: key, Base: get(f, "k", 1).Version, Length: 100_001, Extents: []op.Extent{{At: 100_000, Bytes: ones(1)}}}
-	prepare := op.Prepare{Attempt: attemptOf(1, 1), Ops: []op.Op{edit}}
-	do(t, f, 2, prepare)
+	f, key := WithPagedStrings(1<<20, rule.StringsLRU), []byte("k")
+	Do(t, f, 1, setRange("k", 0, Ones(100_000)), op.Expire{Key: key, TTL: 100})
+	edit := op.Edit{Key: key, Base: Get(f, "k", 1).Version, Length: 100_001, Extents: []op.Extent{{At: 100_000, Bytes: Ones(1)}}}
+	prepare := op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{edit}}
+	Do(t, f, 2, prepare)
 	for i := range 3 {
-		do(t, f, 3, op.Set{Key: fmt.Append(nil, i), Value: ones(400_000)})
+		Do(t, f, 3, op.Set{Key: fmt.Append(nil, i), Value: Ones(400_000)})
 	}
-	do(t, f, 500, op.Sweep{Limit: 100})
-	do(t, f, 501, op.Finish{Attempt: prepare.Attempt, Commit: true}, op.Sweep{Limit: 100})
-	if rec, _ := f.state.Peek(key); rec.Protected || !bytes.Equal(get(f, "k", 501).Value, ones(100_001)) {
+	Do(t, f, 500, op.Sweep{Limit: 100})
+	Do(t, f, 501, op.Finish{Attempt: prepare.Attempt, Commit: true}, op.Sweep{Limit: 100})
+	if rec, _ := f.State().Peek(key); rec.Protected || !bytes.Equal(Get(f, "k", 501).Value, Ones(100_001)) {
 		t.Errorf("the string has lost bytes, or has become protected: %v", rec.Protected)
 	}
 }
 
 func TestABackupOfAPagedString(t *testing.T) {
 	t.Parallel()
-	f, key := withPagedStrings(1<<20, rule.StringsLRU), []byte("k")
-	do(t, f, 1, setRange("k", 70_000, ones(20_000)), op.Expire{Key: key, TTL: 100})
+	f, key := WithPagedStrings(1<<20, rule.StringsLRU), []byte("k")
+	Do(t, f, 1, setRange("k", 70_000, Ones(20_000)), op.Expire{Key: key, TTL: 100})
 	var adopt op.Adopt
-	_, err := Read(bytes.NewReader(persist(t, takeSnapshot(t, f))), func(slot uint16, records []op.Adopted) error {
+	_, err := raftfsm.Read(bytes.NewReader(Persist(t, TakeSnapshot(t, f))), func(slot uint16, records []op.Adopted) error {
 		adopt.OnSlot = slot
 		for _, r := range records {
 			r.Key = bytes.Clone(r.Key)
@@ -345,11 +338,11 @@ func TestABackupOfAPagedString(t *testing.T) {
 	if err := adopt.Check(op.Limits{Features: op.Compact - 1}); !err.Is(op.ErrRefused) {
 		t.Errorf("at an older feature level: %v, want a refusal", err)
 	}
-	early, late := withPagedStrings(1<<20, rule.StringsLRU), withPagedStrings(1<<20, rule.StringsLRU)
-	do(t, early, 50, adopt)
-	if !bytes.Equal(get(early, "k", 50).Value, get(f, "k", 50).Value) {
+	early, late := WithPagedStrings(1<<20, rule.StringsLRU), WithPagedStrings(1<<20, rule.StringsLRU)
+	Do(t, early, 50, adopt)
+	if !bytes.Equal(Get(early, "k", 50).Value, Get(f, "k", 50).Value) {
 		t.Error("the restored string differs")
 	}
-	do(t, late, 500, adopt)
+	Do(t, late, 500, adopt)
 	wantEmpty(t, late, 500)
 }

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -11,6 +11,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -25,13 +27,13 @@ func TestCommandsKeepTheirPagesAndVersions(t *testing.T) {
 		"level 37":      {op.GroupSettings{MaxBytes: 1 << 30, Corrected: true}, 0xa805c2172e9f8b57},
 		"level 41":      {op.GroupSettings{MaxBytes: 1 << 30, Corrected: true, LikeRedis: true}, 0x54b6a8f5c23d2fdc},
 		"level 43":      {op.GroupSettings{MaxBytes: 1 << 30, Corrected: true, LikeRedis: true, DensePages: true}, 0x92bb2a5ba1ca67a7},
-		"level 48":      {withCompact(true), 0xfa998449185cbdd6},
+		"level 48":      {WithCompact(true), 0xfa998449185cbdd6},
 		"a full group":  {op.GroupSettings{MaxBytes: 300 << 10, Corrected: true, LikeRedis: true, Eviction: op.EvictS3FIFO}, 0x649433fcd1b888bc},
 		"with eviction": {op.GroupSettings{MaxBytes: 300 << 10, Corrected: true, LikeRedis: true, Eviction: op.Eviction(rule.AllKeysLFU)}, 0x7c642b627c8406c9},
 	} {
-		f, random, sum := New(Config{Settings: tc.settings}), rand.New(rand.NewPCG(1, 2)), xxhash.New()
+		f, random, sum := raftfsm.New(raftfsm.Config{Settings: tc.settings}), rand.New(rand.NewPCG(1, 2)), xxhash.New()
 		for now := range int64(600) {
-			for _, res := range do(t, f, now+1, drawPageWrites(random)...) {
+			for _, res := range Do(t, f, now+1, drawPageWrites(random)...) {
 				_, _ = sum.Write(res.AppendTo(nil))
 			}
 			fmt.Fprint(sum, f.Mark().Digest)

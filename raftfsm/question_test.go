@@ -1,20 +1,20 @@
-package raftfsm
+package raftfsm_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // TestConditionsAskForElements of collections, several of the same one.
 func TestConditionsAskForElements(t *testing.T) {
 	t.Parallel()
-	f := limited(1 << 20)
-	do(t, f, 1, element("h", "hset city Oslo n 5"), element("l", "rpush a b c"), set("text", "5"))
+	f := Limited(1 << 20)
+	Do(t, f, 1, Element("h", "hset city Oslo n 5"), Element("l", "rpush a b c"), Set("text", "5"))
 	two, four := int64(2), int64(4)
 	ask := func(key, command, want string, low, high *int64) op.Compare {
-		o := element(key, command)
+		o := Element(key, command)
 		return op.Compare{Key: o.Key, Cond: op.Cond{Kind: op.CondAnswer, Value: []byte(want), Question: &op.Question{Name: o.Name, Args: o.Args, Min: low, Max: high}}}
 	}
 	for name, test := range map[string]struct {
@@ -36,18 +36,8 @@ func TestConditionsAskForElements(t *testing.T) {
 		"a string":                  {[]op.Compare{ask("text", "llen", "", nil, &four)}, false},
 	} {
 		txn := op.Txn{Compares: test.compares, Then: []op.Op{op.Get{Key: []byte("x")}}}
-		if res := do(t, f, 1, txn)[0]; res.Err != nil || res.Unmet == test.met {
+		if res := Do(t, f, 1, txn)[0]; res.Err != nil || res.Unmet == test.met {
 			t.Errorf("%s: unmet %v, error %v", name, res.Unmet, res.Err)
 		}
 	}
-}
-
-// element returns a command on a collection.
-func element(key, line string, more ...string) op.Element {
-	words := append(strings.Fields(line), more...)
-	o := op.Element{Key: []byte(key), Name: []byte(words[0])}
-	for _, word := range words[1:] {
-		o.Args = append(o.Args, []byte(word))
-	}
-	return o
 }

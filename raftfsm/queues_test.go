@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // modelQueue is a queue in plain Go: a list of jobs, which is searched for everything.
@@ -143,10 +144,6 @@ func (q *modelQueue) status() (s collection.QueueStatus) {
 	return s
 }
 
-func queueCommand(name string, args ...[]byte) op.Element {
-	return op.Element{Key: op.QueueKey([]byte("q")), Name: []byte("queue|" + name), Args: args, Seed: 7}
-}
-
 func anyJob(t *rapid.T) collection.Job {
 	text := func(name string, all ...string) []byte { return []byte(rapid.SampledFrom(all).Draw(t, name)) }
 	return collection.Job{
@@ -162,11 +159,11 @@ func anyJob(t *rapid.T) collection.Job {
 func TestQueuesAreThoseOfTheModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		f, q := limited(1<<30), &modelQueue{turns: map[string]uint64{}, now: 1000}
+		f, q := Limited(1<<30), &modelQueue{turns: map[string]uint64{}, now: 1000}
 		var last, attempts uint64
 		var had []collection.Outcome // number and token of each claim
 		step := func(o op.Write) op.Result {
-			res := do(t, f, q.now, o)[0]
+			res := Do(t, f, q.now, o)[0]
 			if res.Err != nil {
 				t.Fatal(res.Err)
 			}
@@ -207,7 +204,7 @@ func TestQueuesAreThoseOfTheModel(t *testing.T) {
 					return
 				}
 				j := anyJob(t)
-				res := step(queueCommand("push", collection.PushArgs(0), j.Append(nil)))
+				res := step(QueueCommand("push", collection.PushArgs(0), j.Append(nil)))
 				a, _ := res.Elements()
 				known, existed := q.push(j)
 				pushed(t, q, a.List, known, existed)
@@ -226,7 +223,7 @@ func TestQueuesAreThoseOfTheModel(t *testing.T) {
 					}
 				}
 				a, _ := new(op.Result), 0
-				*a = step(queueCommand("claim", args...))
+				*a = step(QueueCommand("claim", args...))
 				answer, _ := a.Elements()
 				want := q.claim(n, lease)
 				if len(answer.List) != len(want) || !bytes.Equal(answer.Value, settled) {
@@ -248,13 +245,13 @@ func TestQueuesAreThoseOfTheModel(t *testing.T) {
 					if q.settle(o) {
 						want = 1
 					}
-					if res := step(queueCommand("save", collection.SettleArgs(false), o.Append(nil))); res.Number != want {
+					if res := step(QueueCommand("save", collection.SettleArgs(false), o.Append(nil))); res.Number != want {
 						t.Fatalf("outcome %+v counts: %d, want %d", o, res.Number, want)
 					}
 				}
 			},
 			"retry": func(t *rapid.T) {
-				step(queueCommand("retry"))
+				step(QueueCommand("retry"))
 				for _, j := range q.jobs {
 					if j.State == collection.JobDead {
 						j.Attempts, j.Due = 0, 0
@@ -264,21 +261,21 @@ func TestQueuesAreThoseOfTheModel(t *testing.T) {
 			},
 			"time": func(*rapid.T) { q.now += 60 },
 			"restore": func(t *rapid.T) {
-				f = restored(t, persist(t, takeSnapshot(t, f)))
+				f = Restored(t, Persist(t, TakeSnapshot(t, f)))
 			},
 			"transaction": func(t *rapid.T) {
 				if len(had) == 0 || len(q.jobs) > 12 {
 					return
 				}
 				attempts++
-				a := attemptOf(1, attempts)
-				a.Deadline = q.now + txnDeadline
+				a := AttemptOf(1, attempts)
+				a.Deadline = q.now + TxnDeadline
 				o, j := outcome(t), anyJob(t)
 				next := q.clone()
 				next.turns = maps.Clone(q.turns)
 				counts := next.settle(o)
-				ops := []op.Op{queueCommand("save", collection.SettleArgs(true), o.Append(nil)), queueCommand("push", collection.PushArgs(0), j.Append(nil))}
-				res := do(t, f, q.now, op.Prepare{Attempt: a, Ops: ops})[0]
+				ops := []op.Op{QueueCommand("save", collection.SettleArgs(true), o.Append(nil)), QueueCommand("push", collection.PushArgs(0), j.Append(nil))}
+				res := Do(t, f, q.now, op.Prepare{Attempt: a, Ops: ops})[0]
 				if !counts {
 					if res.Err == nil || res.Err.Kind != op.KindFenced {
 						t.Fatalf("prepared what a worker says of a job that it has lost: %+v", res)
@@ -300,13 +297,13 @@ func TestQueuesAreThoseOfTheModel(t *testing.T) {
 				}
 			},
 			"": func(t *rapid.T) {
-				a := f.Read(op.Elements(queueCommand("status")), q.now, nil)
+				a := Read(f, op.Elements(QueueCommand("status")), q.now, nil)
 				got := collection.ReadStatus(a.Value)
 				got.Oldest = 0
 				if want := q.status(); got != want {
 					t.Fatalf("the queue has %+v, want %+v", got, want)
 				}
-				recount(t, f)
+				Recount(t, f)
 			},
 		})
 	})
@@ -315,10 +312,10 @@ func TestQueuesAreThoseOfTheModel(t *testing.T) {
 // TestANewJobWakesThoseWhoWait, and they are told when the next delayed one begins.
 func TestANewJobWakesThoseWhoWait(t *testing.T) {
 	t.Parallel()
-	f, ask, woken := limited(1<<30), op.AwaitJob{Name: []byte("q"), Wait: 1000}, make(chan bool, 1)
+	f, ask, woken := Limited(1<<30), op.AwaitJob{Name: []byte("q"), Wait: 1000}, make(chan bool, 1)
 	push := func(now int64, j collection.Job) {
 		t.Helper()
-		if res := do(t, f, now, queueCommand("push", collection.PushArgs(0), j.Append(nil)))[0]; res.Err != nil {
+		if res := Do(t, f, now, QueueCommand("push", collection.PushArgs(0), j.Append(nil)))[0]; res.Err != nil {
 			t.Fatal(res.Err)
 		}
 	}
@@ -326,7 +323,7 @@ func TestANewJobWakesThoseWhoWait(t *testing.T) {
 		t.Fatalf("no job: ready %v, look again after %v", ready, most)
 	}
 	push(1000, collection.Job{Delay: 300})
-	if f.state.records.feed.Waits.Len() > 0 {
+	if f.State().Records().Observers().Feed().Waits.Len() > 0 {
 		t.Fatal("nobody was woken")
 	}
 	<-woken
@@ -343,23 +340,23 @@ func TestANewJobWakesThoseWhoWait(t *testing.T) {
 // TestADroppedQueueLeavesNothing of its jobs in memory.
 func TestADroppedQueueLeavesNothing(t *testing.T) {
 	t.Parallel()
-	f := limited(1 << 30)
+	f := Limited(1 << 30)
 	push := [][]byte{collection.PushArgs(0)}
 	for range 500 {
 		j := collection.Job{Body: make([]byte, 400)}
 		push = append(push, j.Append(nil))
 	}
-	do(t, f, 1000, queueCommand("push", push...))
-	if n := f.state.records.attached.records; n < 100 {
+	Do(t, f, 1000, QueueCommand("push", push...))
+	if n := AttachedRecords(f.State()); n < 100 {
 		t.Fatalf("500 jobs are in %d records", n)
 	}
-	if res := do(t, f, 1000, op.Delete{Key: op.QueueKey([]byte("q"))})[0]; !res.Found {
+	if res := Do(t, f, 1000, op.Delete{Key: op.QueueKey([]byte("q"))})[0]; !res.Found {
 		t.Fatalf("dropped: %+v", res)
 	}
 	for range 100 {
-		do(t, f, 1000, op.Sweep{Limit: 10})
+		Do(t, f, 1000, op.Sweep{Limit: 10})
 	}
-	if n := f.state.records.attached.records; n != 0 {
+	if n := AttachedRecords(f.State()); n != 0 {
 		t.Errorf("%d records are left", n)
 	}
 }

@@ -1,10 +1,11 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"fmt"
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // FuzzReplace stores any bytes as the image of a key that has a stream. The replica goes on, and its digest stays right.
@@ -16,25 +17,25 @@ func FuzzReplace(f *testing.F) {
 	settings := op.Configure{Settings: op.GroupSettings{
 		MaxBytes: 1 << 20, Epoch: 1 << 20, Corrected: true, LikeRedis: true, DensePages: true, Routine: true, Compact: true,
 	}}
-	start := smallSnapshot(f)
+	start := SmallSnapshot(f)
 	var long []op.Write
 	for id := range 15 {
 		long = append(long, add(id+1))
 	}
-	for _, writes := range [][]op.Write{{set("key", "v")}, {op.Edit{Key: key, Length: 1 << 17}}, long[:1], long} {
-		fsm := restored(f, start)
-		fsm.Apply(commandLog(fsm.Applied()+1, entryOf(2000, nil, append([]op.Write{settings}, writes...)...)))
-		rec, _ := fsm.state.Peek(key)
-		f.Add(op.ImageOf(fsm.state, key, rec))
+	for _, writes := range [][]op.Write{{Set("key", "v")}, {op.Edit{Key: key, Length: 1 << 17}}, long[:1], long} {
+		fsm := Restored(f, start)
+		fsm.Apply(CommandLog(fsm.Applied()+1, EntryOf(2000, nil, append([]op.Write{settings}, writes...)...)))
+		rec, _ := fsm.State().Peek(key)
+		f.Add(op.ImageOf(fsm.State(), key, rec))
 	}
 	f.Fuzz(func(t *testing.T, image []byte) {
-		fsm := restored(t, start)
+		fsm := Restored(t, start)
 		replace := op.Replace{Key: key, Image: image}
-		entry := entryOf(2000, nil, settings, add(99), replace, replace, op.Replace{Key: key}, op.Sweep{Limit: 100})
-		if err, halted := fsm.Apply(commandLog(fsm.Applied()+1, entry)).(error); halted {
+		entry := EntryOf(2000, nil, settings, add(99), replace, replace, op.Replace{Key: key}, op.Sweep{Limit: 100})
+		if err, halted := fsm.Apply(CommandLog(fsm.Applied()+1, entry)).(error); halted {
 			t.Fatal(err)
 		}
-		if got, want := fsm.Mark().Digest, recount(t, fsm); got != want {
+		if got, want := fsm.Mark().Digest, Recount(t, fsm); got != want {
 			t.Fatalf("digest %016x, from the records %016x", got, want)
 		}
 	})

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"bytes"
@@ -17,6 +17,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/scenario"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // TestStateScenarios runs testdata/scenarios: entries go in, results come out. A command is one
@@ -31,7 +33,7 @@ func TestStateScenarios(t *testing.T) {
 	t.Parallel()
 	scenario.Each(t, "testdata/scenarios/*.txt", func(t *testing.T, path string) {
 		t.Parallel()
-		s := &story{t: t, replicas: []*FSM{newFSM()}, sessions: map[string]uint64{}, attempts: map[string]op.Attempt{}}
+		s := &story{t: t, replicas: []*raftfsm.FSM{NewFSM()}, sessions: map[string]uint64{}, attempts: map[string]op.Attempt{}}
 		scenario.Run(t, path, s.do)
 	})
 }
@@ -41,7 +43,7 @@ type story struct {
 	t        *testing.T
 	now      int64 // ms
 	log      [][]byte
-	replicas []*FSM
+	replicas []*raftfsm.FSM
 	sessions map[string]uint64     // by the name that the scenario gives them
 	attempts map[string]op.Attempt // likewise
 	saving   raft.FSMSnapshot      // taken by snapshot, for restore to write
@@ -62,7 +64,7 @@ func (s *story) do(command string) string {
 		stats := s.replicas[0].Stats()
 		return fmt.Sprintf("%d evicted, %d expired", stats.Evicted, stats.Expired)
 	case "snapshot": // is taken now and written by restore, while entries go on
-		s.saving, s.saved = takeSnapshot(s.t, s.replicas[0]), len(s.log)
+		s.saving, s.saved = TakeSnapshot(s.t, s.replicas[0]), len(s.log)
 		return ""
 	case "restore": // a new replica starts from the snapshot and applies the entries since
 		return s.restore()
@@ -75,7 +77,7 @@ func (s *story) do(command string) string {
 	}
 	c := s.command(command)
 	if o, ok := c.Op.(op.Read); ok {
-		return describe(o, s.replicas[0].Read(o, s.now, nil))
+		return describe(o, Read(s.replicas[0], o, s.now, nil))
 	}
 	return describe(c.Op, s.apply(c))
 }
@@ -83,11 +85,11 @@ func (s *story) do(command string) string {
 // apply has all replicas apply an entry of one command.
 func (s *story) apply(c op.Command) op.Result {
 	s.t.Helper()
-	s.log = append(s.log, entryOfCommands(s.now, nil, c))
+	s.log = append(s.log, EntryOfCommands(s.now, nil, c))
 	results := make([]op.Result, len(s.replicas))
 	for i, f := range s.replicas {
-		results[i] = applyEntry(s.t, f, s.log[len(s.log)-1])[0]
-		if f.Mark() != s.replicas[0].Mark() || !sameResults(results[i:i+1], results[:1]) {
+		results[i] = ApplyEntry(s.t, f, s.log[len(s.log)-1])[0]
+		if f.Mark() != s.replicas[0].Mark() || !SameResults(results[i:i+1], results[:1]) {
 			s.t.Errorf("replica %d answers %+v at %+v, the first one %+v at %+v", i, results[i], f.Mark(), results[0], s.replicas[0].Mark())
 		}
 	}
@@ -95,9 +97,9 @@ func (s *story) apply(c op.Command) op.Result {
 }
 
 func (s *story) restore() string {
-	f := restored(s.t, persist(s.t, s.saving))
+	f := Restored(s.t, Persist(s.t, s.saving))
 	for _, entry := range s.log[s.saved:] {
-		applyEntry(s.t, f, entry)
+		ApplyEntry(s.t, f, entry)
 	}
 	s.replicas = append(s.replicas, f)
 	if f.Mark() != s.replicas[0].Mark() {
@@ -111,15 +113,15 @@ func (s *story) records() string {
 	var lines []string
 	for _, key := range s.keys(f) {
 		o := op.Get{Key: []byte(key), Inspect: true}
-		lines = append(lines, key+": "+describe(o, f.Read(o, s.now, nil)))
+		lines = append(lines, key+": "+describe(o, Read(f, o, s.now, nil)))
 	}
 	return cmp.Or(strings.Join(lines, "\n"), "none")
 }
 
 // keys returns those that clients can see, in order.
-func (s *story) keys(f *FSM) (keys []string) {
+func (s *story) keys(f *raftfsm.FSM) (keys []string) {
 	for cursor := op.ScanCursor(0, nil); len(cursor) > 0; {
-		page := f.Read(op.Scan{Cursor: cursor, Last: op.Slots - 1, Limit: op.MaxKeys}, s.now, nil)
+		page := Read(f, op.Scan{Cursor: cursor, Last: op.Slots - 1, Limit: op.MaxKeys}, s.now, nil)
 		for _, item := range page.Items {
 			keys = append(keys, string(item.Key))
 		}
@@ -131,13 +133,13 @@ func (s *story) keys(f *FSM) (keys []string) {
 
 // eviction lowers the limit of a replica of its own until nothing more goes.
 func (s *story) eviction() string {
-	f := newFSM()
+	f := NewFSM()
 	for _, entry := range s.log {
-		applyEntry(s.t, f, entry)
+		ApplyEntry(s.t, f, entry)
 	}
 	order := "first:"
 	for before := s.keys(f); ; {
-		do(s.t, f, s.now, op.Configure{Settings: current(op.GroupSettings{MaxBytes: max(f.Stats().Bytes-1, 1), Epoch: math.MaxUint64})})
+		Do(s.t, f, s.now, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: max(f.Stats().Bytes-1, 1), Epoch: math.MaxUint64})})
 		after := s.keys(f)
 		if len(after) == len(before) {
 			return order + "\nnever: " + strings.Join(after, " ")
@@ -261,7 +263,7 @@ func (s *story) operation(name string, w *scenario.Words) op.Op {
 	case "sweep":
 		return op.Sweep{Limit: int(scenario.Int(s.t, w.Next()))}
 	case "limit":
-		return op.Configure{Settings: current(op.GroupSettings{MaxBytes: scenario.Int(s.t, w.Next())})}
+		return op.Configure{Settings: Current(op.GroupSettings{MaxBytes: scenario.Int(s.t, w.Next())})}
 	}
 	s.t.Fatalf("there is no command %q", name)
 	return nil

@@ -1,12 +1,13 @@
 package raftfsm
 
 import (
-	"slices"
 	"sync/atomic"
 
-	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
+	"github.com/ringraft/ringraft/raftfsm/internal/keycount"
+	"github.com/ringraft/ringraft/raftfsm/internal/records"
 )
 
 // Stats are the sizes and counts of a state machine.
@@ -45,10 +46,11 @@ type keyStats struct {
 	low   op.DatabaseCounts
 }
 
-func (rs *records) keyStats(omitted *slotSet) keyStats {
-	stats := keyStats{total: rs.countKeys(anyDatabase, omitted)}
+func keyStatsOf(t *records.Table, splitIsDone bool) keyStats {
+	omitted := t.Owned().Shed(splitIsDone)
+	stats := keyStats{total: t.Keys().Of(keycount.AnyDatabase, omitted)}
 	for db := range stats.low {
-		stats.low[db] = rs.countKeys(db, omitted)
+		stats.low[db] = t.Keys().Of(db, omitted)
 	}
 	return stats
 }
@@ -71,134 +73,88 @@ func (s *Stats) setKeys(keys keyStats) {
 func (f *FSM) Stats() Stats {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	s, footprint := f.state, f.state.records.cache.Footprint()
+	s := f.state
+	t := s.Records()
+	footprint := t.Cache().Footprint()
+	counts := t.Observers().Counts()
 	stats := Stats{
-		Sessions:       int64(s.sessions.Len()),
-		Locks:          int64(s.txns.NumLocked()),
-		NamedLocks:     s.records.attached.locks,
-		Waits:          s.records.feed.Waits.Len(),
-		Bytes:          s.evictor.usage().Total(),
-		ProtectedBytes: s.evictor.unevictable(),
-		SessionBytes:   s.sessions.Bytes(),
-		Evicted:        s.records.counts.evicted,
-		Expired:        s.records.counts.expired,
+		Sessions:       int64(s.Sessions().Len()),
+		Locks:          int64(s.Txns().NumLocked()),
+		NamedLocks:     t.Census().Records(op.LockKind),
+		Waits:          t.Observers().Feed().Waits.Len(),
+		Bytes:          s.Meter().Usage().Total(),
+		ProtectedBytes: s.Meter().Unevictable(),
+		SessionBytes:   s.Sessions().Bytes(),
+		Evicted:        counts.Evicted,
+		Expired:        counts.Expired,
 		MemoryUsed:     footprint.Used,
 		MemoryHeld:     footprint.Held,
-		Settings:       s.settings,
+		Settings:       *t.Settings(),
 
-		EvictedPersistent: s.records.counts.evictedPersistent,
-		Changes:           s.records.counts.changes,
-		LargestSlot:       slices.Max(s.records.slotBytes[:]),
-		Kept:              s.keptBytes(),
-		Lasting:           s.records.hasLasting(),
-		Shedding:          s.records.shedding(),
-		Migrating:         s.records.migrating(),
-		Applying:          s.records.classifying(),
+		EvictedPersistent: counts.EvictedPersistent,
+		Changes:           counts.Changes,
+		LargestSlot:       t.Census().LargestSlot(),
+		Kept:              s.Meter().Kept(),
+		Lasting:           hasLasting(t),
+		Shedding:          t.Owned().Shedding(),
+		Migrating:         isMigrating(t),
+		Applying:          t.Order().Classifying(),
 	}
-	stats.setKeys(s.records.keyStats(s.records.shedSlots(false)))
-	if c := s.restore.staged; c.logged() {
-		stats.Staged = c.log.bytes
-	}
+	stats.setKeys(keyStatsOf(t, false))
+	stats.Staged, _ = s.Restore().Logged()
 	if stats.Shedding {
-		stats.staying = s.records.keyStats(s.records.shedSlots(true))
+		stats.staying = keyStatsOf(t, true)
 	}
 	return stats
 }
 
-func (rs *records) hasLasting() bool {
-	for i := range rs.partitions.Partitions() {
-		if rs.partitions.At(i).Unevictable > 0 {
+func hasLasting(t *records.Table) bool {
+	for i := range t.Partitions().Partitions() {
+		if t.Partitions().At(i).Unevictable > 0 {
 			return true
 		}
 	}
-	return rs.attached.locks > 0 || rs.attached.queued > 0
+	return t.Census().HasAny(records.Lasting)
 }
 
-// keptBytes counts only the keys of clients while the pages of a removed collection remain, since nothing counts those apart.
-func (s *state) keptBytes() (kept int64) {
-	next, _ := s.records.cache.NextDeadline()
-	if next.Kind != uint8(op.GhostKind) || next.Deadline != op.GhostDeadline {
-		return s.evictor.unevictable() - s.txns.PreparedBytes()
-	}
-	for i := range s.records.partitions.Partitions() {
-		kept += s.records.partitions.At(i).Unevictable
-	}
-	return kept
+func isMigrating(t *records.Table) bool {
+	r := t.Find(database.Key(database.MigrationDB, []byte(database.MigrationName)))
+	return r.Stamp != 0 && !t.Flushed(r.Key, &r.Item)
 }
 
-func (rs *records) migrating() bool {
-	key := database.Key(database.MigrationDB, []byte(database.MigrationName))
-	it, found := rs.cache.Get(rs.slotHash.SlotOf(key), key)
-	return found && !rs.flushed.has(key, &it)
+// CountKeys counts the keys of the databases from first to last, as Stats does. withoutLeaving is as [Stats.WithoutLeaving].
+func (f *FSM) CountKeys(first, last int, withoutLeaving bool) (counts []op.DatabaseCount) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	t := f.state.Records()
+	omitted := t.Owned().Shed(withoutLeaving)
+	for db := max(first, 0); db <= min(last, t.Keys().Databases()-1); db++ {
+		n := t.Keys().Of(db, omitted)
+		if n.Keys <= 0 {
+			continue
+		}
+		if n.Expiring > 0 {
+			n.MeanDeadline = timeshift.Add(t.Keys().MeanDeadline(db), f.state.Clock().WallOffset)
+		}
+		counts = append(counts, op.DatabaseCount{DB: db, KeyCount: n})
+	}
+	return counts
 }
 
 // SessionOwner returns whose session it is, if there is one with this id. See op.OpenSession.
 func (f *FSM) SessionOwner(id uint64) (owner uint64, known bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	x := f.state.sessions.Get(id)
+	x := f.state.Sessions().Get(id)
 	if x == nil {
 		return 0, false
 	}
 	return x.Owner(), true
 }
 
-// MemoryHeld returns the bytes of memory reserved for records and the feed. That includes records that a snapshot or a restore is bringing, and replaced
-// ones that are still being written to a snapshot.
-func (f *FSM) MemoryHeld() int64 {
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	held, last := f.state.records.cache.Footprint().Held+int64(f.state.records.feed.HeldBytes())+f.incoming.Load(), f.state
-	held += f.state.workspace.MemoryHeld()
-	if c := f.state.restore.staged; c != nil && c.state != nil {
-		held += c.state.records.cache.Footprint().Held
-	}
-	for _, s := range f.open {
-		if s.state != f.state && s.state != last {
-			held, last = held+s.state.records.cache.Footprint().Held, s.state
-		}
-	}
-	return held
-}
-
-// Use returns what the state has in memory. It leaves Group empty.
-func (f *FSM) Use() sizing.GroupUse {
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	ev := &f.state.evictor
-	use := sizing.GroupUse{Limit: f.state.settings.MaxBytes, Committed: ev.committedBytes(), Pending: ev.usage().Total() - ev.committedBytes()}
-	use.Events = f.state.records.cache.EventBytes()
-	use.Feed = int64(f.state.records.feed.HeldBytes())
-	if !f.state.records.follows() {
-		use.Evictable = ev.records.partitions.Evictable()
-	}
-	use.Removed = sizing.Removals{Expired: f.state.records.counts.expiredKeys, Evicted: f.state.records.counts.evictedKeys}
-	return use
-}
-
-// SweepDue reports whether a Sweep would remove something. If so, the leader should propose an
-// op.Sweep. It judges by group time or clock, whichever is later.
-func (f *FSM) SweepDue(clock int64) bool {
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	s, now := f.state, max(f.state.time, clock)
-	if s.records.follows() {
-		return false
-	}
-	next, _ := s.records.cache.NextDeadline()
-	return s.records.foreign() || s.records.flushed != nil || s.records.classifying() || past(next.Deadline, now) || s.evictor.overdue() || s.sessions.Due(now) != nil || s.txns.HasDue(now)
-}
-
-// Old reports whether a touch of key would move it in the order of use.
-func (f *FSM) Old(key []byte) bool {
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	return f.state.records.cache.Old(f.state.slotHash.SlotOf(key), key)
-}
-
 // CountRecords adds 1 to n whenever a read or an entry touches a record, until a snapshot or a restore replaces the state. It is for tests.
 func (f *FSM) CountRecords(n *atomic.Int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.state.records.cache.CountKeys(n)
+	f.state.Records().Cache().CountKeys(n)
 }

@@ -1,4 +1,4 @@
-package raftfsm
+package raftfsm_test
 
 import (
 	"context"
@@ -11,7 +11,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/raftfsm"
+	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
+
+// turnLen is after how many keys an entry lets readers in.
+const turnLen = 256
 
 const (
 	turnsIndex = 2    // of the entry that lets readers in
@@ -19,18 +24,18 @@ const (
 )
 
 // counting returns a state machine before the entry.
-func counting(t *testing.T) *FSM {
-	f := newFSM()
-	do(t, f, 1, set("n", "0"))
+func counting(t *testing.T) *raftfsm.FSM {
+	f := NewFSM()
+	Do(t, f, 1, Set("n", "0"))
 	return f
 }
 
-func countUp(f *FSM) []op.Result {
+func countUp(f *raftfsm.FSM) []op.Result {
 	ops := make([]op.Write, turnsLen)
 	for i := range ops {
-		ops[i] = incr("n")
+		ops[i] = Incr("n")
 	}
-	return f.Apply(commandLog(turnsIndex, entryOf(2, nil, ops...))).([]op.Result)
+	return f.Apply(CommandLog(turnsIndex, EntryOf(2, nil, ops...))).([]op.Result)
 }
 
 // seen is what a reader has seen of the counter.
@@ -40,20 +45,20 @@ type seen struct {
 }
 
 // look reads the counter in both ways.
-func look(t *testing.T, f *FSM) seen {
+func look(t *testing.T, f *raftfsm.FSM) seen {
 	t.Helper()
-	if !f.mu.TryRLock() {
+	if !f.Mu().TryRLock() {
 		t.Fatal("the lock is held where readers are let in")
 	}
-	f.mu.RUnlock()
-	var l Lookups
+	f.Mu().RUnlock()
+	var l raftfsm.Lookups
 	var looked seen
 	l.Add(f, &op.Lookup{Slot: op.SlotOf([]byte("n")), Key: []byte("n")}, nil)
 	l.Read(1, func(_ int, res *op.Result) bool {
 		looked = seen{numberIn(t, res), res.Index}
 		return true
 	})
-	res := get(f, "n", 1)
+	res := Get(f, "n", 1)
 	if read := (seen{numberIn(t, &res), res.Index}); read != looked {
 		t.Fatalf("a read sees %+v, a lookup %+v", read, looked)
 	}
@@ -65,12 +70,12 @@ func look(t *testing.T, f *FSM) seen {
 func TestReadersAreLetIntoAnEntry(t *testing.T) {
 	t.Parallel()
 	f, whole := counting(t), counting(t)
-	before, snap := f.Mark(), takeSnapshot(t, f)
+	before, snap := f.Mark(), TakeSnapshot(t, f)
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	turns := 0
 	var snapshot []byte
-	f.letIn = func() {
+	*f.LetIn() = func() {
 		turns++
 		if got, want := look(t, f), (seen{int64(turns * turnLen), turnsIndex}); got != want {
 			t.Fatalf("turn %d: %+v, want %+v", turns, got, want)
@@ -85,16 +90,16 @@ func TestReadersAreLetIntoAnEntry(t *testing.T) {
 			t.Fatalf("turn %d: a digest of half an entry", turns)
 		}
 		if turns == 7 {
-			snapshot = persist(t, snap)
+			snapshot = Persist(t, snap)
 		}
 	}
-	if got, want := countUp(f), countUp(whole); !sameResults(got, want) || f.Mark() != whole.Mark() || dump(f) != dump(whole) {
+	if got, want := countUp(f), countUp(whole); !SameResults(got, want) || f.Mark() != whole.Mark() || Dump(f) != Dump(whole) {
 		t.Errorf("mark %+v, want that of an entry without readers, %+v, and its results", f.Mark(), whole.Mark())
 	}
 	if want := turnsLen/turnLen - 1; turns != want {
 		t.Errorf("readers were let in %d times, want %d", turns, want)
 	}
-	if got := restored(t, snapshot).Mark(); got != before {
+	if got := Restored(t, snapshot).Mark(); got != before {
 		t.Errorf("a snapshot written meanwhile has mark %+v, want %+v", got, before)
 	}
 }
@@ -104,7 +109,7 @@ func TestCopiesHaveWholeEntries(t *testing.T) {
 	t.Parallel()
 	f, copies := counting(t), make(chan raft.FSMSnapshot, 1)
 	var ask sync.Once
-	f.letIn = func() {
+	*f.LetIn() = func() {
 		ask.Do(func() {
 			go func() {
 				s, err := f.Capture()
@@ -119,7 +124,7 @@ func TestCopiesHaveWholeEntries(t *testing.T) {
 		}
 	}
 	countUp(f)
-	if got, want := restored(t, persist(t, <-copies)).Mark(), f.Mark(); got != want {
+	if got, want := Restored(t, Persist(t, <-copies)).Mark(), f.Mark(); got != want {
 		t.Errorf("the copy has mark %+v, want that of the whole entry, %+v", got, want)
 	}
 }
@@ -128,13 +133,13 @@ func TestCopiesHaveWholeEntries(t *testing.T) {
 func TestReadersAreLetIntoASeries(t *testing.T) {
 	t.Parallel()
 	f, turns := counting(t), 0
-	f.letIn = func() {
+	*f.LetIn() = func() {
 		turns++
 		if got, want := look(t, f).count, int64(turns*turnLen-1); got != want { // the series itself counts, too
 			t.Errorf("turn %d: the counter is %d, want %d", turns, got, want)
 		}
 	}
-	applyEntry(t, f, entryOf(2, nil, op.Series{Ops: slices.Repeat([]op.Op{incr("n")}, op.MaxKeys)}))
+	ApplyEntry(t, f, EntryOf(2, nil, op.Series{Ops: slices.Repeat([]op.Op{Incr("n")}, op.MaxKeys)}))
 	if want := op.MaxKeys / turnLen; turns != want {
 		t.Errorf("readers were let in %d times, want %d", turns, want)
 	}
@@ -144,8 +149,8 @@ func TestReadersAreLetIntoASeries(t *testing.T) {
 func TestReadersAreLetIntoTouches(t *testing.T) {
 	t.Parallel()
 	f, turns := counting(t), 0
-	f.letIn = func() { turns++ }
-	applyEntry(t, f, entryOf(2, make([][]byte, op.MaxKeys)))
+	*f.LetIn() = func() { turns++ }
+	ApplyEntry(t, f, EntryOf(2, make([][]byte, op.MaxKeys)))
 	if want := (op.MaxKeys - 1) / turnLen; turns != want {
 		t.Errorf("readers were let in %d times, want %d", turns, want)
 	}
@@ -159,7 +164,7 @@ func TestSessionNeverGoesBack(t *testing.T) {
 	there := counting(t)
 	visit := func() { seenThere = append(seenThere, look(t, there)) }
 	visit()
-	there.letIn = visit
+	*there.LetIn() = visit
 	countUp(there)
 	visit()
 
@@ -177,7 +182,7 @@ func TestSessionNeverGoesBack(t *testing.T) {
 		}
 	}
 	check()
-	here.letIn = check
+	*here.LetIn() = check
 	countUp(here)
 	check()
 	// What was seen before the entry is shown always, the rest when the entry is whole.

@@ -18,7 +18,10 @@ import (
 // these as one key, see [AttachedKey]. So it can be written in one entry with any record of its slot.
 type RecordKind uint8
 
-// The kinds, 32 at most. Their numbers are in no log and no snapshot, their letters are.
+// MaxKinds is how many kinds the cache can tell apart.
+const MaxKinds = 32
+
+// The kinds. Their numbers are in no log and no snapshot, their letters are.
 const (
 	ValueKind RecordKind = iota // a client's own
 	// TreeKind is a client's own record, too: that of a hash, set, sorted set, list or stream. Its key does not tell, see

@@ -268,3 +268,12 @@ func (t *Table) Shift(by, fence int64) {
 		t.sum += e.term()
 	}
 }
+
+// Known returns the decision of a transaction, or only its outcome if it has ended.
+func (t *Table) Known(id []byte) (op.Decision, bool) {
+	if r := t.Decision(id); r != nil {
+		return *r.Decision, true
+	}
+	outcome, ended := t.Outcome(id)
+	return op.Decision{Outcome: outcome}, ended
+}

@@ -1,0 +1,63 @@
+package records
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/lru"
+)
+
+// Leases are the load leases, see op.ClaimLoads. One ends when its key is written or deleted. Expiry and eviction end none: they say
+// nothing of the source of a value.
+type Leases struct {
+	table *Table
+	keys  map[string]struct{} // of their records. Some may have expired
+}
+
+func indexLease(t *Table, r lru.Ref, sign int64) {
+	if sign < 0 {
+		delete(t.leases.keys, string(r.Key))
+		return
+	}
+	if t.leases.keys == nil {
+		t.leases.keys = map[string]struct{}{}
+	}
+	t.leases.keys[string(r.Key)] = struct{}{}
+}
+
+// Has reports whether a client's key has a lease, even one that has expired.
+func (l *Leases) Has(key []byte) bool { return l.of(key).Stamp != 0 }
+
+func (l *Leases) of(key []byte) lru.Ref {
+	if len(l.keys) == 0 || op.KindOf(key) != op.ValueKind {
+		return lru.Ref{}
+	}
+	hash := l.table.hash
+	return l.table.Ref(hash.SlotOf(key), hash.LeaseKey(key))
+}
+
+func endLease(t *Table, key []byte) {
+	lease := t.leases.of(key)
+	if lease.Stamp != 0 {
+		t.change(unwatched, &lease, lru.Item{})
+	}
+}
+
+// EndIn is for a flush.
+func (l *Leases) EndIn(databases database.Set) {
+	l.end(func(prefix []byte) bool {
+		db, _ := database.Split(prefix)
+		return databases.Has(db)
+	})
+}
+
+func (l *Leases) end(matches func(prefix []byte) bool) {
+	for _, key := range slices.Sorted(maps.Keys(l.keys)) {
+		lease := l.table.Find([]byte(key))
+		if matches(op.LeasedPrefix(lease.Value)) {
+			l.table.change(unwatched, &lease, lru.Item{})
+		}
+	}
+}
