@@ -51,7 +51,7 @@ func TestReadsAreOfTheLatestUnlessAskedOtherwise(t *testing.T) {
 			got = append(got, req.Level)
 			return op.Result{Found: true, Items: []op.Item{{Key: []byte("k"), Found: true}}}, nil
 		}
-		for level, want := range map[Level]op.Level{0: op.Linearizable, Local: op.Local} {
+		for level, want := range map[Level]op.Level{0: op.Fresh, Local: op.Local} {
 			c := s.client(t, Config{Read: level})
 			for name, read := range reads {
 				got = nil
@@ -85,7 +85,7 @@ func TestReadsCarryTheirLevel(t *testing.T) {
 		read(Session, op.Session, 0) // nothing has been seen
 		read(Session, op.Session, 7) // what a read has shown
 		index = 9
-		if _, err := c.Set(t.Context(), "k", nil); err != nil || got.Level != op.Local || got.Bound != 0 {
+		if _, err := c.Set(t.Context(), "k", nil); err != nil || got.Level != op.Fresh || got.Bound != 0 {
 			t.Errorf("a write: sent %v with bound %d (%v)", got.Level, got.Bound, err)
 		}
 		index = 3 // an older replica
