@@ -150,7 +150,7 @@ const watchBurst = 5
 // PaceWatch pauses a watch after an answer with events, if the caller is in a node.
 func (c *Caller) PaceWatch(ctx context.Context) {
 	if c.inside != nil {
-		_ = c.inside.watches.Wait(ctx) // the watch ends with ctx
+		tasks.Pause(ctx, c.inside.watches.Reserve().Delay()) // Wait would not pause at all before a deadline
 	}
 }
 
