@@ -28,9 +28,19 @@ func startOldCluster(t *testing.T, program string, change func(*livecluster.Clus
 		node.Program = program
 		node.Start()
 	}
-	c.Connect()
-	suite.Eventually(t, "the old cluster takes a write", func() error { return runOld(c, program, "set", "key", "old") })
+	suite.Eventually(t, "a client connects", func() (err error) {
+		c.Client, err = c.Dial(client.Config{})
+		return err
+	})
+	awaitOld(c, program)
 	return c
+}
+
+// awaitOld returns once all nodes serve. The Go client could not read keys there.
+func awaitOld(c *livecluster.Cluster, program string) {
+	c.T.Helper()
+	suite.Eventually(c.T, "the old cluster takes a write", func() error { return runOld(c, program, "set", "key", "old") })
+	c.WaitCaughtUp()
 }
 
 func runOld(c *livecluster.Cluster, program string, args ...string) error {
@@ -94,15 +104,15 @@ func TestAnOldClusterCannotBeRolled(t *testing.T) {
 	}
 	first.Stop()
 	wantRefusal(t, first, namesTheUpgrade)
-	c.WaitReady()
+	awaitOld(c, old)
 
 	for _, node := range c.Nodes {
 		restartWith(node, previous)
-		c.WaitReady()
+		awaitOld(c, previous)
 	}
 	first.Stop()
 	wantRefusal(t, first, namesTheUpgrade)
-	c.WaitReady()
+	awaitOld(c, previous)
 
 	last.Stop()
 	last.Wipe()
@@ -111,17 +121,17 @@ func TestAnOldClusterCannotBeRolled(t *testing.T) {
 	last.Wipe()
 	last.Program = previous
 	last.Start()
-	c.WaitReady()
+	awaitOld(c, previous)
 
 	suite.Eventually(t, "release 1.5 raises the level", func() error { return runOld(c, previous, "cluster", "upgrade") })
 	c.Want("key", "old")
 	restartWith(first, current)
-	c.WaitReady()
+	c.WaitCaughtUp()
 	last.Stop()
 	last.Wipe()
 	last.Program = current
 	last.Start()
-	c.WaitReady()
+	c.WaitCaughtUp()
 	c.Want("key", "old")
 }
 
@@ -145,7 +155,7 @@ func TestAnOldClusterRaisesItsLevelAfterAFullStop(t *testing.T) {
 	}
 	witness.Program = old
 	witness.Start()
-	c.WaitReady()
+	awaitOld(c, old)
 
 	for _, node := range c.Nodes {
 		node.Kill()
@@ -155,7 +165,7 @@ func TestAnOldClusterRaisesItsLevelAfterAFullStop(t *testing.T) {
 	witness.Start()
 	suite.Eventually(t, "two of three nodes raise the level", func() error { return c.SetOnce(t.Context(), "other", nil) })
 	c.Nodes[1].Start() // with the old map
-	c.WaitReady()
+	c.WaitCaughtUp()
 	if level := c.ClusterMap().FeatureLevel; level != compat.Oldest {
 		t.Errorf("the feature level is %d, want %d", level, compat.Oldest)
 	}

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -190,7 +191,7 @@ func TestUpgradeFromBeforeLevelsStopsAllNodes(t *testing.T) {
 	}
 	c.Nodes[0].Stop()
 	wantRefusal(t, c.Nodes[0], "stop all nodes")
-	c.WaitReady()
+	awaitOld(c, old)
 	for _, node := range c.Nodes {
 		node.Stop()
 	}
@@ -225,17 +226,18 @@ func TestDevServesWhatTheReleaseWrote(t *testing.T) {
 
 func continueDevOf(t *testing.T, before string) {
 	d := startDev(t, before)
-	cl := d.connect()
-	_, setErr := cl.Set(t.Context(), "greeting", []byte("hello"))
-	_, addErr := cl.Add(t.Context(), "visits", 11)
-	if err := errors.Join(setErr, addErr, cl.Close()); err != nil {
-		t.Fatal(err)
+	for _, args := range [][]string{{"set", "greeting", "hello"}, {"set", "visits", "11"}} {
+		write := exec.CommandContext(t.Context(), before, args...) // the Go client refuses a cluster that is too old
+		write.Env = cluster.Env("RINGRAFT_ENDPOINTS="+d.Native(1), "RINGRAFT_TIMEOUT=1m")
+		if out, err := write.CombinedOutput(); err != nil {
+			t.Fatalf("%q: %v: %s", args, err, out)
+		}
 	}
 	d.endWith(syscall.SIGINT)
 
 	d.Start(t, suite.Timeout, livecluster.Program(t))
 	d.wantThroughFronts("greeting", "hello")
-	cl = d.connect()
+	cl := d.connect()
 	kill(t, d.Pids()[2], syscall.SIGKILL)
 	if visits, err := cl.Add(t.Context(), "visits", 1); err != nil || visits != 12 {
 		t.Errorf("after the kill: %d visits, %v; want 12", visits, err)
