@@ -8,16 +8,14 @@ import (
 	"github.com/ringraft/ringraft/internal/data/rulematch"
 )
 
-// This file plans how the parts of a split group divide its memory and its quotas, see shares.go. Each part gets what it holds, and some
-// of the free room. Only the meta leader computes this.
+// This file plans how the halves of a split group divide its memory and its quotas, see shares.go. Each half gets what it holds, and some
+// of the free room. Loans follow all later changes. Only the meta leader computes this.
 
 const (
-	// calmFill is how full a group may be without getting room from others.
+	// calmFill is how full a half may be with an even share.
 	calmFill = 0.5
-	// leastRelief is how much less full the fullest group must become. It keeps the shares from following every write.
+	// leastRelief is how much less full the fullest group must become.
 	leastRelief = 1.0 / 64
-	// mostLent is the part of its even share that a group gives to others. The rest stays for its future keys.
-	mostLent = 0.5
 )
 
 // Usage is what a group holds, in logical bytes.
@@ -51,7 +49,7 @@ func (m Map) NextDivision(r Report) (Division, bool) {
 	return division, sharesChange || len(division.Loans) > 0
 }
 
-// nextShares returns the new shares that the parts of a split group need, if any.
+// nextShares returns the new shares that the halves of a split group need, if any.
 func (m Map) nextShares(r Report) (Division, bool) {
 	for _, g := range m.Groups {
 		halves := []uint64{g.Parent, g.ID}
@@ -59,37 +57,11 @@ func (m Map) nextShares(r Report) (Division, bool) {
 			return newDivider(m, r, halves).divideHalves(), true
 		}
 	}
-	if !m.SharesRoom() || m.Restoring != 0 {
-		return Division{}, false
-	}
-	for _, family := range m.families() {
-		if len(family) < 2 || !r.measured(family) || slices.ContainsFunc(family, m.Undivided) {
-			continue
-		}
-		if division, due := newDivider(m, r, family).relieve(); due {
-			return division, true
-		}
-	}
 	return Division{}, false
 }
 
 // Undivided reports whether a group is a half of a split whose limits are not divided yet.
 func (m Map) Undivided(group uint64) bool { return m.otherHalf(group) != noGroup }
-
-// families returns each of the cluster's first groups, with those that were split from it.
-func (m Map) families() (families [][]uint64) {
-	index := map[uint64]int{}
-	for _, g := range m.Groups {
-		i, known := index[g.Parent]
-		if !known {
-			i = len(families)
-			families = append(families, nil)
-		}
-		index[g.ID] = i
-		families[i] = append(families[i], g.ID)
-	}
-	return families
-}
 
 // measured reports whether the usage of all these groups is known.
 func (r Report) measured(groups []uint64) bool {
@@ -117,14 +89,13 @@ func (all claims) fullest() (fill float64) {
 	return fill
 }
 
-// divided returns the claims with new shares. Each keeps at least the part kept of its even share, if it has so much.
-// Free room goes by slots in an empty family, and more and more by data as the family fills.
-func (all claims) divided(kept float64) claims {
+// divided returns the claims with new shares. Free room goes by slots in empty groups, and more and more by data as they fill.
+func (all claims) divided() claims {
 	var sum claim
 	var needed float64
 	next := slices.Clone(all)
 	for i, c := range all {
-		next[i].current = max(c.used, min(c.current, kept*c.even), 1)
+		next[i].current = max(c.used, 1)
 		needed += next[i].current
 		sum.even += c.even
 		sum.current += c.current
@@ -138,15 +109,6 @@ func (all claims) divided(kept float64) claims {
 		}
 		bySlots := (sum.current - sum.used) * c.even / sum.even
 		next[i].current += free * (c.used + bySlots) / sum.current
-	}
-	return next
-}
-
-// toward returns the claims after a part of the way to others.
-func (all claims) toward(target claims, part float64) claims {
-	next := slices.Clone(all)
-	for i := range next {
-		next[i].current += part * (target[i].current - all[i].current)
 	}
 	return next
 }
@@ -178,55 +140,17 @@ func newDivider(m Map, r Report, groups []uint64) *divider {
 // divideHalves makes the first division after a split. Each node of a half has room for both, so any division fits there.
 func (d *divider) divideHalves() Division {
 	uneven := func(halves claims) bool {
-		return halves.fullest() > 1 || halves.relievedBy(halves.divided(0).fullest())
+		return halves.fullest() > 1 || halves.relievedBy(halves.divided().fullest())
 	}
 	if memory := d.memoryClaims(); uneven(memory) {
-		d.setMemory(memory.divided(0))
+		d.setMemory(memory.divided())
 	}
 	for prefix, quota := range d.quotaClaims() {
 		if uneven(quota) {
-			d.setQuota(prefix, quota.divided(0))
+			d.setQuota(prefix, quota.divided())
 		}
 	}
 	return d.planned
-}
-
-// relieve gives the fullest groups of a family some of the others' free room.
-func (d *divider) relieve() (_ Division, due bool) {
-	for prefix, quota := range d.quotaClaims() {
-		if next := quota.divided(1 - mostLent); quota.relievedBy(next.fullest()) {
-			d.setQuota(prefix, next)
-			due = true
-		}
-	}
-	memory := d.memoryClaims()
-	if due || memory.fullest() <= calmFill {
-		return d.planned, due
-	}
-	// The groups are on different nodes, and a node with larger shares lowers all limits. So a part of the way may be better.
-	for _, part := range []float64{1, 0.5, 0.25} {
-		d.setMemory(memory.toward(memory.divided(1-mostLent), part))
-		if memory.relievedBy(d.plannedFill()) {
-			return d.planned, true
-		}
-	}
-	return Division{}, false
-}
-
-// plannedFill returns how full the fullest group would be, of the divider's own and of those that would lose room.
-func (d *divider) plannedFill() (fill float64) {
-	before := d.cluster.limits()
-	for group, limit := range d.cluster.WithDivision(d.planned).WithLimits().limits() {
-		if limit >= before[group] && !slices.Contains(d.groups, group) {
-			continue
-		}
-		usage, known := d.report.Usage[group]
-		if !known {
-			return math.Inf(1)
-		}
-		fill = max(fill, float64(usage.Bytes)/float64(limit))
-	}
-	return fill
 }
 
 // memoryClaims returns none if the limits are fixed.

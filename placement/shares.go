@@ -16,7 +16,7 @@ import (
 //
 //  1. Just after the split, both halves keep the limits of the whole. The child is marked Undivided.
 //  2. Each half drops the other's records, and reports its size.
-//  3. The meta leader proposes a [Division], and another one whenever a part runs short. See division.go.
+//  3. The meta leader proposes a [Division]. See division.go.
 //
 // Beyond its shares, any group can borrow what others leave free. See loans.go.
 //
