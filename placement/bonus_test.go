@@ -32,10 +32,10 @@ func holding(bytes int64, overhead float64) Report {
 
 func afterSurvey(t *testing.T, m Map, r Report) Map {
 	t.Helper()
-	if division, due := m.NextDivision(r); due {
+	if division, due := NewPlanner(m, r).NextDivision(); due {
 		m = m.WithDivision(division).WithLimits()
 	}
-	if division, due := m.NextDivision(r); due || m.Check() != nil {
+	if division, due := NewPlanner(m, r).NextDivision(); due || m.Check() != nil {
 		t.Fatalf("the same report asks for %+v again, or the map is invalid: %v", division, m.Check())
 	}
 	return m

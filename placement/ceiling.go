@@ -13,35 +13,35 @@ const AllowEviction = " evict"
 
 // CeilingForReplicas returns the capacity at which the missing replicas fit, and how many logical bytes the groups would evict for it.
 // It fails if they cannot evict enough.
-func (m Map) CeilingForReplicas(r Report) (ceiling, evicted int64, err error) {
-	unbalanced := m
+func (pl Planner) CeilingForReplicas() (ceiling, evicted int64, err error) {
+	unbalanced := pl.cluster
 	unbalanced.Settings.Unbalanced = 1 // moves and splits for room come only after the replicas
-	empty := r
+	empty := pl.report
 	empty.Logical = nil
-	_, after := unbalanced.Foresee(empty)
+	_, after := NewPlanner(unbalanced, empty).Foresee()
 	ceiling = after.WithLimits().Capacity()
-	lowered := m.WithCeiling(ceiling).WithLimits()
+	lowered := pl.cluster.WithCeiling(ceiling).WithLimits()
 	limits := lowered.limits()
-	r.Logical = maps.Clone(r.Logical)
-	usages := m.measuredUsage(r)
+	pl.report.Logical = maps.Clone(pl.report.Logical)
+	usages := pl.measuredUsage()
 	fits := true
-	for _, g := range m.Groups {
+	for _, g := range pl.cluster.Groups {
 		usage, measured := usages[g.ID]
 		if !measured {
 			return 0, 0, refuse(ReplicasSetting, "the nodes have no room for %d replicas of all records, and group %d does not report what it can evict: see ringraft cluster status",
-				m.WantedCopies(), g.ID)
+				pl.cluster.WantedCopies(), g.ID)
 		}
 		fits = fits && usage.Kept <= limits[g.ID]
 		if usage.Bytes > limits[g.ID] {
 			evicted += usage.Bytes - limits[g.ID]
 		}
-		if r.Logical[g.ID] > limits[g.ID] {
-			r.Logical[g.ID] = limits[g.ID]
+		if pl.report.Logical[g.ID] > limits[g.ID] {
+			pl.report.Logical[g.ID] = limits[g.ID]
 		}
 	}
-	if !fits || lowered.LacksRoom(r) {
+	if !fits || NewPlanner(lowered, pl.report).LacksRoom() {
 		return 0, 0, refuse(ReplicasSetting, "the nodes have no room for %d replicas of the records that maxmemory-policy %s and the rules keep: add nodes or memory first, or delete keys",
-			m.WantedCopies(), m.Settings.Policy())
+			pl.cluster.WantedCopies(), pl.cluster.Settings.Policy())
 	}
 	return ceiling, evicted, nil
 }

@@ -113,7 +113,7 @@ func TestFirstMapHasItsRoles(t *testing.T) {
 	} {
 		m := roleMap(t, 4, 0, nodes)
 		wantRoles(t, sure(t)(m.WithOneLeader(), nil), want)
-		if next := m.Next(filled(m, 100)); len(next) > 0 || m.Capacity() != 1000<<20 || m.MaxMemory() != 1000<<20 {
+		if next := NewPlanner(m, filled(m, 100)).Next(); len(next) > 0 || m.Capacity() != 1000<<20 || m.MaxMemory() != 1000<<20 {
 			t.Errorf("%s: capacity %d, maxmemory %d, changes %+v", nodes, m.Capacity(), m.MaxMemory(), next)
 		}
 	}
@@ -127,8 +127,8 @@ func TestFirstMapHasItsRoles(t *testing.T) {
 		wantError(t, err, "start one without --witness")
 	}
 	m := sure(t)(roleMap(t, 3, 2, "n1 n2 n3").WithOneLeader(), nil)
-	if m.Capacity() < 1499<<20 || len(m.Next(Report{})) > 0 {
-		t.Errorf("three nodes with two copies hold %d MiB; changes %+v", m.Capacity()>>20, m.Next(Report{}))
+	if m.Capacity() < 1499<<20 || len(NewPlanner(m, Report{}).Next()) > 0 {
+		t.Errorf("three nodes with two copies hold %d MiB; changes %+v", m.Capacity()>>20, NewPlanner(m, Report{}).Next())
 	}
 }
 
@@ -186,13 +186,13 @@ func TestWitnessesAreRefusedWhereTheyDoNotFit(t *testing.T) {
 	wantError(t, m.CheckWitness("n1"), "too few copies in memory")
 	_, err = sure(t)(m.WithState("n1", Lost)).WithJoined(Node{ID: "n1", Incarnation: "2", Witness: true})
 	wantError(t, err, "too few copies in memory")
-	_, err = m.Vacate("n1", Leaving, Report{})
+	_, err = NewPlanner(m, Report{}).Vacate("n1", Leaving)
 	wantError(t, err, "no other node can take its replicas")
 	_, err = sizedMap(t, 1, 1000, 1000, 1000).WithJoined(roleNode("w1"))
 	wantError(t, err, "cluster upgrade")
 
 	draining := sure(t)(roleMap(t, 1, 0, "n1 n2 n3 w1").WithState("n3", Leaving))
-	draining = sure(t)(draining.WithChange(1, draining.Next(Report{})[0].Change))
+	draining = sure(t)(draining.WithChange(1, NewPlanner(draining, Report{}).Next()[0].Change))
 	wantError(t, draining.CheckWitness("n1"), "too few copies in memory") // when n3's replica has moved to w1
 }
 
@@ -210,8 +210,8 @@ func TestRecoveryFromAColdReplicaEvictsNothing(t *testing.T) {
 	t.Parallel()
 	m := roleMap(t, 3, 2, "n1 n2 n3")
 	cold, warm := m.Groups[0].Cold[0], m.Groups[0].Warm()[0]
-	wantError(t, m.CheckRecovery(1, cold, filled(m, 70)), "would evict keys")
-	if err := errors.Join(m.CheckRecovery(1, cold, filled(m, 60)), m.CheckRecovery(1, warm, filled(m, 100))); err != nil {
+	wantError(t, NewPlanner(m, filled(m, 70)).CheckRecovery(1, cold), "would evict keys")
+	if err := errors.Join(NewPlanner(m, filled(m, 60)).CheckRecovery(1, cold), NewPlanner(m, filled(m, 100)).CheckRecovery(1, warm)); err != nil {
 		t.Error(err)
 	}
 }

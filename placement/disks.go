@@ -17,7 +17,7 @@ type coldPeer struct{ warm, cold int }
 const peerWeight = 0.7
 
 // sharedPeers returns the bulk for which a node is the cold peer of a group's warm nodes.
-func (p *planner) sharedPeers(g *hostedGroup, node int) (bulk float64) {
+func (p *round) sharedPeers(g *hostedGroup, node int) (bulk float64) {
 	for place, warm := range g.nodes {
 		if !g.cold[place] {
 			bulk += p.peers[coldPeer{warm, node}]
@@ -28,14 +28,14 @@ func (p *planner) sharedPeers(g *hostedGroup, node int) (bulk float64) {
 
 // coldCost rates a node for a cold replica. Times the bulk, it is what the replica adds to the sum of the squares of all disks' loads and
 // of all peers' bulks.
-func (p *planner) coldCost(g *hostedGroup, node int) float64 {
+func (p *round) coldCost(g *hostedGroup, node int) float64 {
 	n := &p.hosts[node]
 	return (n.disk+g.bulk/2)/n.size + peerWeight*p.sharedPeers(g, node)/p.usual
 }
 
 // levelDisks moves cold replicas, once the warm ones are where they belong. It leaves groups alone that lack a copy in memory, so by
 // default witnesses keep what they have.
-func (p *planner) levelDisks() {
+func (p *round) levelDisks() {
 	movesMemory := func(g hostedGroup) bool { return g.settles || g.shifts || g.Change != nil && !g.Change.Cold }
 	if p.Settings.MemoryCopies == 0 || slices.ContainsFunc(p.hosted, movesMemory) {
 		return
@@ -60,7 +60,7 @@ func (p *planner) levelDisks() {
 
 // diskRelief returns the move of a cold replica that lowers that sum most, or nil. So the moves end. A move must gain over half a
 // replica, so none moves back and forth while sizes change a little.
-func (p *planner) diskRelief(r held) *move {
+func (p *round) diskRelief(r held) *move {
 	g, home := r.hostedGroup, r.nodes[r.place]
 	size := p.hosts[home].size
 	ownPeers := g.bulk * float64(len(g.warmNodes()))

@@ -36,25 +36,25 @@ type Usage struct {
 }
 
 // NextDivision returns the division that is due, if there is one.
-func (m Map) NextDivision(r Report) (Division, bool) {
-	if bonus := m.nextBonus(r); bonus != m.Bonus {
-		return Division{Epoch: m.Epoch, Bonus: &bonus}, true
+func (pl Planner) NextDivision() (Division, bool) {
+	if bonus := pl.nextBonus(); bonus != pl.cluster.Bonus {
+		return Division{Epoch: pl.cluster.Epoch, Bonus: &bonus}, true
 	}
-	division, sharesChange := m.nextShares(r)
-	division.Epoch = m.Epoch
+	division, sharesChange := pl.nextShares()
+	division.Epoch = pl.cluster.Epoch
 	if sharesChange {
-		m = m.WithDivision(division).WithLimits()
+		pl.cluster = pl.cluster.WithDivision(division).WithLimits()
 	}
-	division.Loans = m.nextLoans(r, sharesChange)
+	division.Loans = pl.nextLoans(sharesChange)
 	return division, sharesChange || len(division.Loans) > 0
 }
 
 // nextShares returns the new shares that the halves of a split group need, if any.
-func (m Map) nextShares(r Report) (Division, bool) {
-	for _, g := range m.Groups {
+func (pl Planner) nextShares() (Division, bool) {
+	for _, g := range pl.cluster.Groups {
 		halves := []uint64{g.Parent, g.ID}
-		if g.Undivided && r.measured(halves) && r.Usage[g.Parent].Applied >= g.Since {
-			return newDivider(m, r, halves).divideHalves(), true
+		if g.Undivided && pl.report.measured(halves) && pl.report.Usage[g.Parent].Applied >= g.Since {
+			return newDivider(pl.cluster, pl.report, halves).divideHalves(), true
 		}
 	}
 	return Division{}, false

@@ -63,10 +63,10 @@ func (c *skewedCluster) settle() {
 	c.t.Helper()
 	for range 300 {
 		epoch := c.Epoch
-		if division, due := c.NextDivision(c.report()); due {
+		if division, due := NewPlanner(c.Map, c.report()).NextDivision(); due {
 			c.step(c.WithDivision(division), nil)
 		}
-		for _, p := range c.Next(c.report()) {
+		for _, p := range NewPlanner(c.Map, c.report()).Next() {
 			c.step(c.WithChange(p.Group, p.Change))
 			c.step(c.WithChild(p.Group, c.Epoch, true, 1), nil)
 		}
@@ -187,7 +187,7 @@ func TestWaitingSplitsSayWhy(t *testing.T) {
 		c := newSkewedCluster(t)
 		prepare(c)
 		c.join(2000)
-		if got := c.WaitingSplits(c.report()); len(c.Groups) != 1 || len(got) != 1 || !strings.Contains(got[0], want) {
+		if got := NewPlanner(c.Map, c.report()).WaitingSplits(); len(c.Groups) != 1 || len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("%d groups, and %q; want 1, and %q", len(c.Groups), got, want)
 		}
 	}
@@ -213,7 +213,7 @@ func TestSilentNodeStaysIfOthersWouldBeNearlyFull(t *testing.T) {
 	for percent, replaced := range map[int64]bool{55: true, 75: false} {
 		r := filled(m, percent)
 		r.Silent = map[string]bool{"n4": true}
-		if err := m.CheckSilent("n4", r); (err == nil) != replaced {
+		if err := NewPlanner(m, r).CheckSilent("n4"); (err == nil) != replaced {
 			t.Errorf("%d %% full: %v; want it replaced: %v", percent, err, replaced)
 		}
 	}

@@ -5,6 +5,12 @@
 // every node. A change returns a new [Map] and leaves the old one as it was, so a
 // map may be read by many goroutines without a lock.
 //
+// The package has two halves:
+//
+//   - The methods of [Map] check and apply changes. The meta group replays them from its log, so their results never change for a feature
+//     level. That is why they still ask for levels below compat.Oldest.
+//   - A [Planner] chooses the next changes: moves and splits (next.go), shares (division.go), loans (loans.go) and the bonus (bonus.go).
+//
 // A ring of hashed points proposes which group takes a slot; the table in the map
 // is what counts. The first map of a cluster has these bounds, which the tests assert:
 //

@@ -75,12 +75,12 @@ func TestOneMoreNodeSeparatesTheReplicasOfAFullCache(t *testing.T) {
 func TestALowerLimitSeparatesReplicasThatLackRoom(t *testing.T) {
 	t.Parallel()
 	for _, m := range []Map{onMachines(t, 10, "aabbc"), grownOn(t, onMachines(t, 10, "abcab"), 'd')} {
-		_, m = m.Foresee(filled(m, 10))
+		_, m = NewPlanner(m, filled(m, 10)).Foresee()
 		if len(sharingGroups(m)) == 0 {
 			t.Fatalf("%d nodes: all replicas are apart, although that costs room", len(m.Nodes))
 		}
 		m = sure(t)(m.WithSetting("max-bytes", "90MiB"))
-		_, m = m.Foresee(filled(m, 100))
+		_, m = NewPlanner(m, filled(m, 100)).Foresee()
 		if len(sharingGroups(m)) > 0 {
 			t.Errorf("%d nodes: groups %v have two replicas on a machine", len(m.Nodes), sharingGroups(m))
 		}

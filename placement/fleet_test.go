@@ -58,12 +58,12 @@ func newFleet(t *testing.T, nodes, groups int, data int64) *fleet {
 	if f.Map, err = placement.New("c1", all, groups, 3, placement.Settings{}); err != nil {
 		t.Fatal(err)
 	}
-	_, f.Map = f.Foresee(f.Report)
+	_, f.Map = placement.NewPlanner(f.Map, f.Report).Foresee()
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, g := range f.Slots {
 		f.Bytes[g] += int64(float64(data) / placement.Slots * (0.8 + 0.4*random.Float64()))
 	}
-	_, f.Map = f.Foresee(f.Report)
+	_, f.Map = placement.NewPlanner(f.Map, f.Report).Foresee()
 	return f
 }
 
@@ -79,7 +79,7 @@ func (f *fleet) copyFor(t *testing.T) *fleet {
 func (f *fleet) settle() {
 	for {
 		f.replaceSilent()
-		for _, p := range f.Next(f.Report) {
+		for _, p := range placement.NewPlanner(f.Map, f.Report).Next() {
 			f.begin(p)
 		}
 		f.check()
@@ -129,7 +129,7 @@ func (f *fleet) change(m placement.Map, err error) {
 
 func (f *fleet) replaceSilent() {
 	for _, n := range f.Nodes {
-		if f.Silent[n.ID] && n.State != placement.Lost && f.now >= f.silent+f.Settings.Patience() && f.CheckSilent(n.ID, f.Report) == nil {
+		if f.Silent[n.ID] && n.State != placement.Lost && f.now >= f.silent+f.Settings.Patience() && placement.NewPlanner(f.Map, f.Report).CheckSilent(n.ID) == nil {
 			f.change(f.WithState(n.ID, placement.Lost))
 		}
 	}

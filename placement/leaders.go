@@ -30,7 +30,7 @@ func (m Map) EvenLeaders() (preferred []Site) {
 
 // wantedLeaders returns how many groups cluster clients need to use all nodes, or 0. A cluster that has not grown keeps the groups that it
 // was formed with.
-func (p *planner) wantedLeaders() (leaders int) {
+func (p *round) wantedLeaders() (leaders int) {
 	grown := slices.ContainsFunc(p.Nodes, func(n Node) bool { return n.Joined != 0 })
 	if !p.ClusterPort || p.Standalone || !grown || p.Settings.Unbalanced != 0 {
 		return 0

@@ -39,7 +39,7 @@ func TestFirstMapRespectsZones(t *testing.T) {
 				}
 			}
 			fewest, most := groupsLed(m)
-			if moves := withoutSplits(m.Next(Report{})); most > fewest+1 || len(moves) > 0 {
+			if moves := withoutSplits(NewPlanner(m, Report{}).Next()); most > fewest+1 || len(moves) > 0 {
 				t.Errorf("zones of %v, %d groups: nodes lead %d to %d, and %d replicas must move", sizes, groups, fewest, most, len(moves))
 			}
 		}
@@ -54,7 +54,7 @@ func TestEachNodeLeadsAfterGrowth(t *testing.T) {
 				for joined := 1; joined <= 9; joined++ {
 					m, _ = m.WithJoined(Node{ID: fmt.Sprint("n", 3+joined), Room: room << 20})
 					if joined%atOnce == 0 {
-						_, m = m.Foresee(Report{ClusterPort: true})
+						_, m = NewPlanner(m, Report{ClusterPort: true}).Foresee()
 					}
 				}
 				for _, leader := range m.EvenLeaders() {
@@ -72,13 +72,13 @@ func TestGroupsOnDifferentNodesSplitTogether(t *testing.T) {
 	for _, room := range []int64{0, 1000} {
 		m := atDormantLevel(sizedMap(t, 4, slices.Repeat([]int64{room}, 12)...))
 		m, _ = m.WithGroups(8)
-		next := m.Next(Report{})
+		next := NewPlanner(m, Report{}).Next()
 		if len(next) != 4 {
 			t.Fatalf("%d MiB: %d splits begin, want 4", room, len(next))
 		}
 		m, _ = m.WithChange(next[0].Group, next[0].Change)
 		m = m.WithChild(next[0].Group, m.Epoch, true, 7).WithLimits()
-		if next := m.Next(Report{Dormant: map[uint64]bool{5: true}}); len(next) != 3 {
+		if next := NewPlanner(m, Report{Dormant: map[uint64]bool{5: true}}).Next(); len(next) != 3 {
 			t.Errorf("%d MiB: %d splits begin beside an unsettled one, want 3", room, len(next))
 		}
 	}
@@ -87,13 +87,13 @@ func TestGroupsOnDifferentNodesSplitTogether(t *testing.T) {
 func TestNodeHoldsOneUnsettledSplit(t *testing.T) {
 	m := atDormantLevel(sizedMap(t, 8, 1000, 1000, 1000, 1000, 1000)) // any two groups share a node
 	m, _ = m.WithGroups(16)
-	next := m.Next(Report{})
+	next := NewPlanner(m, Report{}).Next()
 	if len(next) != 1 {
 		t.Fatalf("%d splits begin, want 1", len(next))
 	}
 	m, _ = m.WithChange(next[0].Group, next[0].Change)
 	m = m.WithChild(next[0].Group, m.Epoch, true, 7).WithLimits()
-	if next := m.Next(Report{}); len(next) > 0 {
+	if next := NewPlanner(m, Report{}).Next(); len(next) > 0 {
 		t.Errorf("before the halves have divided their limits: %+v", next)
 	}
 }

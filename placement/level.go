@@ -7,7 +7,7 @@ import (
 
 // level moves warm replicas from nodes with a high load to nodes with a low one. The load of a node is the bytes of its replicas,
 // divided by its memory. Each node with room for it gets the replica that makes the loads most even.
-func (p *planner) level() {
+func (p *round) level() {
 	at := make([][]held, len(p.hosts))
 	for i := range p.hosted {
 		for place, node := range p.hosted[i].nodes {
@@ -41,7 +41,7 @@ func (n *host) load() float64 { return n.weight / n.size }
 
 // relief returns the move to a node that makes the loads most even, or nil. at has the replicas of each node, the smallest first. The sum of
 // the squares of all loads, each times the size of its node, falls with each move. So the moves end.
-func (p *planner) relief(to int, at [][]held) *move {
+func (p *round) relief(to int, at [][]held) *move {
 	var best *move
 	var most, free float64 // gain of the best move, and of the best one that can begin now
 	target := &p.hosts[to]
@@ -87,7 +87,7 @@ func gain(bytes float64, from, to *host) float64 {
 }
 
 // movesOn reports whether the replica would move again, to a node with an even lower load. That one may be busy now.
-func (p *planner) movesOn(m *move) bool {
+func (p *round) movesOn(m *move) bool {
 	here := p.hosts[m.to]
 	here.weight += m.group.weight
 	for i := range p.hosts {

@@ -66,7 +66,7 @@ func (c *lendingCache) write(group uint64, mib int64) {
 	most := max(c.limit(c.Map, group), c.bytes[group])
 	c.bytes[group] = min(max(c.bytes[group]+mib<<20, 0), most)
 	for range 10 {
-		division, due := c.NextDivision(c.report())
+		division, due := NewPlanner(c.Map, c.report()).NextDivision()
 		if !due {
 			return
 		}
@@ -157,7 +157,7 @@ func TestLoansStayWhileAGroupDoesNotReport(t *testing.T) {
 	for _, g := range c.Groups {
 		r := c.report()
 		delete(r.Usage, g.ID)
-		if division, due := c.NextDivision(r); due {
+		if division, due := NewPlanner(c.Map, r).NextDivision(); due {
 			t.Errorf("without group %d: %v", g.ID, division)
 		}
 	}
@@ -169,7 +169,7 @@ func TestBorrowerWithAnOutdatedSnapshotReturnsItsLoan(t *testing.T) {
 	c.write(1, 400)
 	c.write(1, 400)
 	r := Report{Shedding: map[uint64]Usage{1: {Bytes: 800 << 20}}, Usage: map[uint64]Usage{2: {Bytes: 500 << 20}}}
-	division, _ := c.NextDivision(r)
+	division, _ := NewPlanner(c.Map, r).NextDivision()
 	if !c.HasLoans() || c.WithDivision(division).HasLoans() {
 		t.Errorf("the groups %v get the division %v", c.Groups, division)
 	}
@@ -203,18 +203,18 @@ func TestCeilingGivesAFullCacheItsReplicasBack(t *testing.T) {
 	for _, size := range [][2]int{{3, 3}, {4, 3}, {7, 5}, {8, 4}} {
 		c := newLendingCache(t, size[0], size[1])
 		c.take(c.WithSetting(ReplicasSetting, "1"))
-		_, single := c.Foresee(c.report())
+		_, single := NewPlanner(c.Map, c.report()).Foresee()
 		c.take(single, nil)
 		c.bytes = c.limits()
 		c.take(c.WithSetting(ReplicasSetting, "3"))
 		c.keeps = true
-		if _, _, err := c.CeilingForReplicas(c.report()); err == nil || !strings.Contains(err.Error(), "maxmemory-policy") {
+		if _, _, err := NewPlanner(c.Map, c.report()).CeilingForReplicas(); err == nil || !strings.Contains(err.Error(), "maxmemory-policy") {
 			t.Errorf("%v: keys that are never evicted: %v", size, err)
 		}
 		c.keeps = false
-		ceiling, announced, err := c.CeilingForReplicas(c.report())
+		ceiling, announced, err := NewPlanner(c.Map, c.report()).CeilingForReplicas()
 		c.take(c.WithCeiling(ceiling), err)
-		_, after := c.Foresee(c.report())
+		_, after := NewPlanner(c.Map, c.report()).Foresee()
 		if after.awaitsReplicas() || after.Ceiling != 0 || after.Capacity() < c.Capacity() || c.evicted != announced {
 			t.Errorf("%v: evicted %d bytes, announced %d; ceiling %d, groups %v", size, c.evicted, announced, after.Ceiling, after.Groups)
 		}

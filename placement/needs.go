@@ -10,7 +10,7 @@ import (
 
 // replaceLost replaces a replica that has lost its data, or is in quarantine. Its own node can take the new one, if
 // it runs.
-func (p *planner) replaceLost(g *hostedGroup) *move {
+func (p *round) replaceLost(g *hostedGroup) *move {
 	for from, r := range g.Replicas {
 		why := ""
 		switch {
@@ -45,7 +45,7 @@ func (p *planner) replaceLost(g *hostedGroup) *move {
 }
 
 // addMissing adds a replica to a group that has too few, if there are nodes for an odd number of them.
-func (p *planner) addMissing(g *hostedGroup) *move {
+func (p *round) addMissing(g *hostedGroup) *move {
 	if len(g.Replicas) >= p.wanted {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (p *planner) addMissing(g *hostedGroup) *move {
 }
 
 // emptyLeaving moves a replica away from a node that leaves, or should not vote.
-func (p *planner) emptyLeaving(g *hostedGroup) *move {
+func (p *round) emptyLeaving(g *hostedGroup) *move {
 	for from := range g.Replicas {
 		why, keep := "is leaving", false
 		switch home := &p.hosts[g.nodes[from]]; {
@@ -79,7 +79,7 @@ func (p *planner) emptyLeaving(g *hostedGroup) *move {
 }
 
 // spreadZones moves a replica out of a zone that has two, if there is a node in a zone that has none, and no limit falls.
-func (p *planner) spreadZones(g *hostedGroup) *move {
+func (p *round) spreadZones(g *hostedGroup) *move {
 	for from := range g.Replicas {
 		home := &p.hosts[g.nodes[from]]
 		if !sharesZone(p.neighbours(g, home, from)) || g.shifts {
@@ -98,7 +98,7 @@ func (p *planner) spreadZones(g *hostedGroup) *move {
 }
 
 // spreadMachines moves a replica off a machine that has another one, if a node is farther from the others, and no limit falls.
-func (p *planner) spreadMachines(g *hostedGroup) *move {
+func (p *round) spreadMachines(g *hostedGroup) *move {
 	for from := range g.Replicas {
 		home := &p.hosts[g.nodes[from]]
 		atHome := p.neighbours(g, home, from)
@@ -141,7 +141,7 @@ func (c candidate) beats(other candidate) bool {
 
 // best returns the move of the replica at a place to the best candidate, or nil. A patient group waits until that node is free. Each group
 // waits if it would otherwise have fewer copies in memory.
-func (p *planner) best(g *hostedGroup, from int, roles roleChoice, patient bool) *move {
+func (p *round) best(g *hostedGroup, from int, roles roleChoice, patient bool) *move {
 	best := candidate{node: -1}
 	for i := range p.hosts {
 		c, suits := p.candidate(g, from, i, roles)
@@ -170,7 +170,7 @@ func (p *planner) best(g *hostedGroup, from int, roles roleChoice, patient bool)
 }
 
 // candidate rates a node for a replica instead of the one at a place.
-func (p *planner) candidate(g *hostedGroup, from, node int, roles roleChoice) (c candidate, suits bool) {
+func (p *round) candidate(g *hostedGroup, from, node int, roles roleChoice) (c candidate, suits bool) {
 	n := &p.hosts[node]
 	c = candidate{node: node, neighbours: p.neighbours(g, n, from)}
 	_, reads := g.reader(n.ID) // a reader has its records in memory, so it begins to vote as a warm replica
@@ -194,7 +194,7 @@ func (p *planner) candidate(g *hostedGroup, from, node int, roles roleChoice) (c
 }
 
 // loadWith returns the load of a node's memory with a warm replica instead of the one at a place.
-func (p *planner) loadWith(g *hostedGroup, from, node int) float64 {
+func (p *round) loadWith(g *hostedGroup, from, node int) float64 {
 	if p.space != nil {
 		return -float64(p.space.limitWith(node, g.ID))
 	}
@@ -214,7 +214,7 @@ func (p *planner) loadWith(g *hostedGroup, from, node int) float64 {
 const Fullest = 85
 
 // suits reports whether a node may get a warm replica of a group. If it has a reader, that can vote, and needs no more memory.
-func (p *planner) suits(g *hostedGroup, node int) bool {
+func (p *round) suits(g *hostedGroup, node int) bool {
 	n := &p.hosts[node]
 	if !n.takesWarm() || slices.Contains(g.nodes, node) {
 		return false
@@ -226,13 +226,13 @@ func (p *planner) suits(g *hostedGroup, node int) bool {
 }
 
 // suitsCold reports whether a node may get a cold replica of a group.
-func (p *planner) suitsCold(g *hostedGroup, node int) bool {
+func (p *round) suitsCold(g *hostedGroup, node int) bool {
 	_, member := g.Member(p.hosts[node].ID)
 	return p.hosts[node].fit && !member
 }
 
 // fits reports whether a node has memory for a group, so that nothing is evicted.
-func (p *planner) fits(g *hostedGroup, node int) bool {
+func (p *round) fits(g *hostedGroup, node int) bool {
 	if p.space != nil {
 		return p.space.fits(node, g.ID)
 	}
@@ -241,7 +241,7 @@ func (p *planner) fits(g *hostedGroup, node int) bool {
 }
 
 // neighbours adds up the closeness of a node to the replicas of a group, without the one at a place.
-func (p *planner) neighbours(g *hostedGroup, n *host, without int) (rating int) {
+func (p *round) neighbours(g *hostedGroup, n *host, without int) (rating int) {
 	for place, node := range g.nodes {
 		if place != without {
 			rating += closeness(&n.Node, &p.hosts[node].Node)

@@ -2,7 +2,7 @@ package placement
 
 import "maps"
 
-// Report is what [Map.Next] has to know beside the map. All of it may be missing.
+// Report is what [Planner.Next] has to know beside the map. All of it may be missing.
 type Report struct {
 	// Silent are the nodes that do not answer. Unfit are others that can take no replicas now: they are stopping, or their disk
 	// is full.
@@ -42,6 +42,16 @@ type Site struct {
 	Node  string
 }
 
+// Planner decides what should change in a cluster, from its map and from what its nodes report. Only the meta leader acts on the result,
+// and it proposes that as a change of the map. So unlike the methods of [Map], a plan may differ between releases.
+type Planner struct {
+	cluster Map
+	report  Report // the planner does not change its maps
+}
+
+// NewPlanner returns the planner for a map, and a report of about the same time.
+func NewPlanner(m Map, r Report) Planner { return Planner{cluster: m, report: r} }
+
 // Proposal is a change that a group needs.
 type Proposal struct {
 	Group  uint64 `codec:"group"`
@@ -52,25 +62,25 @@ type Proposal struct {
 // are done, it returns none. The same arguments give the same result.
 //
 // A node gets or wakes one replica at a time, and sends one. At most a quarter of the groups change, but for splits on different nodes.
-func (m Map) Next(r Report) []Proposal {
-	p := m.plan(r)
-	return append(p.found, m.nextReaders(r, p.space, p.found)...)
+func (pl Planner) Next() []Proposal {
+	p := pl.plan()
+	return append(p.found, pl.nextReaders(p.space, p.found)...)
 }
 
 // WaitingSplits says for people why splits do not begin, although the cluster should have more groups.
-func (m Map) WaitingSplits(r Report) []string {
-	p := m.plan(r)
-	if len(p.found) > 0 || m.numGroups() > len(m.Groups) {
+func (pl Planner) WaitingSplits() []string {
+	p := pl.plan()
+	if len(p.found) > 0 || pl.cluster.numGroups() > len(pl.cluster.Groups) {
 		return nil
 	}
 	return p.obstacles
 }
 
 // plan plans the changes of the replicas that vote.
-func (m Map) plan(r Report) *planner {
-	p := newPlanner(m, r)
+func (pl Planner) plan() *round {
+	p := newRound(pl.cluster, pl.report)
 	p.meet(p.replaceLost, p.addMissing, p.dropSurplus, p.emptyLeaving, p.wakeForOutage, p.restoreWarm)
-	balanced := m.Settings.Unbalanced == 0
+	balanced := pl.cluster.Settings.Unbalanced == 0
 	if balanced {
 		p.meet(p.spreadZones, p.spreadMachines, p.spreadWarm)
 	}
@@ -87,14 +97,14 @@ func (m Map) plan(r Report) *planner {
 	default:
 		p.level()
 	}
-	if len(p.found) == 0 && !p.waiting && balanced && !r.onlyMoves {
+	if len(p.found) == 0 && !p.waiting && balanced && !pl.report.onlyMoves {
 		p.levelDisks()
 	}
 	return p
 }
 
 // meet begins the moves for some needs of all groups. The most urgent need comes first.
-func (p *planner) meet(needs ...func(*hostedGroup) *move) {
+func (p *round) meet(needs ...func(*hostedGroup) *move) {
 	for _, need := range needs {
 		for i := range p.hosted {
 			p.begin(need(&p.hosted[i]))
@@ -102,8 +112,9 @@ func (p *planner) meet(needs ...func(*hostedGroup) *move) {
 	}
 }
 
-// Foresee returns all changes that [Map.Next] will propose after those in progress, and the map after them.
-func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
+// Foresee returns all changes that [Planner.Next] will propose after those in progress, and the map after them.
+func (pl Planner) Foresee() (moves []Proposal, after Map) {
+	m, r := pl.cluster, pl.report
 	r.Broken, r.Bytes, r.Logical = maps.Clone(r.Broken), maps.Clone(r.Bytes), maps.Clone(r.Logical)
 	r.Dormant, r.Awake, r.Cold = nil, nil, nil
 	for _, g := range m.Groups {
@@ -115,7 +126,7 @@ func (m Map) Foresee(r Report) (moves []Proposal, after Map) {
 			m = m.WithoutChange(g.ID, g.Change.ID, true)
 		}
 	}
-	for next := m.Next(r); len(next) > 0; next = m.Next(r) {
+	for next := NewPlanner(m, r).Next(); len(next) > 0; next = NewPlanner(m, r).Next() {
 		for _, p := range next {
 			if p.Change.Drop != nil && p.Change.Roles == nil {
 				delete(r.Broken, Site{p.Group, p.Change.Drop.Node})

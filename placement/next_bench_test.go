@@ -32,12 +32,12 @@ func BenchmarkNext(b *testing.B) {
 			for _, g := range m.Slots {
 				r.Bytes[g] += 256 << 20
 			}
-			_, m = m.WithLimits().Foresee(r)
+			_, m = NewPlanner(m.WithLimits(), r).Foresee()
 			for i := range joined {
 				m, _ = m.WithJoined(node(MaxNodes - joined + i))
 			}
 			for b.Loop() {
-				if next := m.Next(r); len(next) > 0 != (joined > 0) {
+				if next := NewPlanner(m, r).Next(); len(next) > 0 != (joined > 0) {
 					b.Fatalf("%d changes", len(next))
 				}
 			}

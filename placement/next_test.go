@@ -190,9 +190,9 @@ func (w *walk) event() {
 
 // begin begins all changes that the planner wants, and checks each.
 func (w *walk) begin() (some bool) {
-	aborted := w.BlockingSplits(w.Report)
+	aborted := NewPlanner(w.Map, w.Report).BlockingSplits()
 	w.Map = w.withoutChanges(aborted)
-	next := w.Next(w.Report)
+	next := NewPlanner(w.Map, w.Report).Next()
 	if len(aborted) > 0 && (len(next) == 0 || next[0].Change.Child != nil) {
 		w.Fatalf("%+v are aborted for no repair: %+v", aborted, next)
 	}
@@ -243,7 +243,7 @@ func (w *walk) begin() (some bool) {
 
 // majority reports whether a group can change.
 func (w *walk) majority(g Group) bool {
-	p := planner{Map: w.Map, Report: w.Report}
+	p := round{Map: w.Map, Report: w.Report}
 	return 2*len(p.sound(g)) > len(g.Replicas)
 }
 
@@ -374,7 +374,7 @@ func (w *walk) checkSettled() {
 
 // checkSettledRoles wants as many warm replicas as the setting does, in different zones, as far as nodes have room.
 func (w *walk) checkSettledRoles(g Group, hasRoom func(Node) bool) {
-	p := planner{Map: w.Map, Report: w.Report}
+	p := round{Map: w.Map, Report: w.Report}
 	if len(p.sound(g)) < len(g.Replicas) {
 		return
 	}
@@ -409,8 +409,8 @@ func TestForeseeDoesWhatThePlanWants(t *testing.T) {
 	}
 	r := Report{Broken: map[Site]bool{{1, m.Groups[0].Replicas[0].Node}: true}}
 	broken := maps.Clone(r.Broken)
-	moves, after := m.Foresee(r)
-	if len(moves) != 1 || !maps.Equal(r.Broken, broken) || after.Groups[0].Replicas[0].Generation == 1 || len(after.Next(Report{})) > 0 {
+	moves, after := NewPlanner(m, r).Foresee()
+	if len(moves) != 1 || !maps.Equal(r.Broken, broken) || after.Groups[0].Replicas[0].Generation == 1 || len(NewPlanner(after, Report{}).Next()) > 0 {
 		t.Errorf("moves %+v, report %+v, group %+v", moves, r, after.Groups[0])
 	}
 }

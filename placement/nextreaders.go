@@ -12,8 +12,8 @@ type readerPlanner struct {
 }
 
 // nextReaders returns the changes of readers that should begin now, beside others.
-func (m Map) nextReaders(r Report, s *space, others []Proposal) (found []Proposal) {
-	p := readerPlanner{m, r, s, map[string]bool{}, map[string]int{}}
+func (pl Planner) nextReaders(s *space, others []Proposal) (found []Proposal) {
+	p := readerPlanner{pl.cluster, pl.report, s, map[string]bool{}, map[string]int{}}
 	changing := map[uint64]bool{}
 	begin := func(group uint64, c Change) {
 		changing[group] = true
@@ -21,7 +21,7 @@ func (m Map) nextReaders(r Report, s *space, others []Proposal) (found []Proposa
 			p.busy[c.Add.Node] = c.Add.Node != ""
 			return
 		}
-		for _, n := range m.Nodes {
+		for _, n := range pl.cluster.Nodes {
 			if c.adds(n.ID) {
 				p.busy[n.ID] = true
 				p.has[n.ID]++
@@ -34,7 +34,7 @@ func (m Map) nextReaders(r Report, s *space, others []Proposal) (found []Proposa
 	for _, other := range others {
 		begin(other.Group, other.Change)
 	}
-	for _, g := range m.Groups {
+	for _, g := range pl.cluster.Groups {
 		for _, r := range g.Members() {
 			p.has[r.Node]++
 		}
@@ -42,8 +42,8 @@ func (m Map) nextReaders(r Report, s *space, others []Proposal) (found []Proposa
 			begin(g.ID, *g.Change)
 		}
 	}
-	for _, g := range m.Groups {
-		if changing[g.ID] || len(changing) >= max(1, len(m.Groups)/4) {
+	for _, g := range pl.cluster.Groups {
+		if changing[g.ID] || len(changing) >= max(1, len(pl.cluster.Groups)/4) {
 			continue
 		}
 		if c, needed := p.next(g); needed && !p.busy[c.Add.Node] {

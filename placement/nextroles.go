@@ -33,12 +33,12 @@ func (g *hostedGroup) warmNodes() []int {
 }
 
 // surplus returns how many more warm replicas a group has than the setting wants. It is negative if it has fewer.
-func (p *planner) surplus(g *hostedGroup) int {
+func (p *round) surplus(g *hostedGroup) int {
 	return len(g.warmNodes()) - p.Settings.wantedWarm(len(g.nodes))
 }
 
 // noteUnsettledRoles finds the replicas that still have to wake or to sleep.
-func (p *planner) noteUnsettledRoles() {
+func (p *round) noteUnsettledRoles() {
 	p.measured = true
 	for i, placed := range p.Groups {
 		measured := p.Awake == nil
@@ -60,7 +60,7 @@ func (p *planner) noteUnsettledRoles() {
 }
 
 // allAwake reports whether the warm replicas of a group serve, without the one at a place.
-func (p *planner) allAwake(g *hostedGroup, without int) bool {
+func (p *round) allAwake(g *hostedGroup, without int) bool {
 	for place, r := range g.Replicas {
 		awake := p.isSound(g.ID, r) && (p.Awake == nil || p.Awake[Site{g.ID, r.Node}])
 		if !awake && !g.cold[place] && place != without {
@@ -71,7 +71,7 @@ func (p *planner) allAwake(g *hostedGroup, without int) bool {
 }
 
 // mayChangeRoles reports whether the roles of a group can change now.
-func (p *planner) mayChangeRoles(g *hostedGroup) bool {
+func (p *round) mayChangeRoles(g *hostedGroup) bool {
 	return g.source >= 0 && !g.changes && !g.settles && p.Restoring == 0
 }
 
@@ -90,7 +90,7 @@ func (r roleChoice) allowsCold(n *host) bool {
 }
 
 // rolesInstead returns the roles for a replica that replaces the one at a place, or is added if that is -1.
-func (p *planner) rolesInstead(g *hostedGroup, from int) roleChoice {
+func (p *round) rolesInstead(g *hostedGroup, from int) roleChoice {
 	voters, warm := len(g.nodes), len(g.warmNodes()) // afterwards, if it is cold
 	switch {
 	case from < 0:
@@ -109,7 +109,7 @@ func (p *planner) rolesInstead(g *hostedGroup, from int) roleChoice {
 
 // crowding rates a node for a warm replica instead of the one at a place. Lower is better. It adds up the closeness to the other warm ones.
 // If that is 0, a zone for readers is best, since it then needs no reader.
-func (p *planner) crowding(g *hostedGroup, n *host, without int) (rating int) {
+func (p *round) crowding(g *hostedGroup, n *host, without int) (rating int) {
 	for place, node := range g.nodes {
 		if place != without && !g.cold[place] {
 			rating += closeness(&n.Node, &p.hosts[node].Node)
@@ -122,13 +122,13 @@ func (p *planner) crowding(g *hostedGroup, n *host, without int) (rating int) {
 }
 
 // keepsSpread reports whether the failure domains of another node are at least as good for the replica at a place.
-func (p *planner) keepsSpread(g *hostedGroup, place int, home, other *host) bool {
+func (p *round) keepsSpread(g *hostedGroup, place int, home, other *host) bool {
 	more := p.neighbours(g, other, place) - p.neighbours(g, home, place)
 	return more < 0 || more == 0 && (g.cold[place] || p.crowding(g, other, place) <= p.crowding(g, home, place))
 }
 
 // staysSpread is keepsSpread for a node that takes over from the replica at a place: with a new replica, or with its cold one.
-func (p *planner) staysSpread(g *hostedGroup, place, node int) bool {
+func (p *round) staysSpread(g *hostedGroup, place, node int) bool {
 	home := &p.hosts[g.nodes[place]]
 	other := &p.hosts[node]
 	if slices.Contains(g.nodes, node) {
@@ -138,7 +138,7 @@ func (p *planner) staysSpread(g *hostedGroup, place, node int) bool {
 }
 
 // mayRelieve reports whether a node can take over the memory of the warm replica at a place.
-func (p *planner) mayRelieve(g *hostedGroup, place, node int) bool {
+func (p *round) mayRelieve(g *hostedGroup, place, node int) bool {
 	if at := slices.Index(g.nodes, node); at >= 0 {
 		return p.mayTrade(g, at) && p.fits(g, node) && p.staysSpread(g, place, node)
 	}
@@ -146,7 +146,7 @@ func (p *planner) mayRelieve(g *hostedGroup, place, node int) bool {
 }
 
 // relieving returns the move for mayRelieve. why says what is true of the node at the place.
-func (p *planner) relieving(g *hostedGroup, place, node int, why string) *move {
+func (p *round) relieving(g *hostedGroup, place, node int, why string) *move {
 	m := &move{group: g, from: place, to: node, why: why, wakes: slices.Contains(g.nodes, node)}
 	if m.wakes {
 		m.why = g.Replicas[place].Node + " " + why
@@ -155,18 +155,18 @@ func (p *planner) relieving(g *hostedGroup, place, node int, why string) *move {
 }
 
 // mayWake reports whether the replica at a place is cold and could become warm, if its node has room.
-func (p *planner) mayWake(g *hostedGroup, place int) bool {
+func (p *round) mayWake(g *hostedGroup, place int) bool {
 	n := &p.hosts[g.nodes[place]]
 	return g.cold[place] && n.takesWarm() && !n.splits && p.mayChangeRoles(g) && p.isSound(g.ID, g.Replicas[place])
 }
 
 // mayTrade is mayWake for a replica that should take the role of another one.
-func (p *planner) mayTrade(g *hostedGroup, place int) bool {
+func (p *round) mayTrade(g *hostedGroup, place int) bool {
 	return p.mayWake(g, place) && !g.shifts && p.surplus(g) == 0 && p.allAwake(g, -1)
 }
 
 // wakeWhere returns the move that wakes the best cold replica whose node has room, or nil.
-func (p *planner) wakeWhere(g *hostedGroup, hasRoom func(*hostedGroup, int) bool) *move {
+func (p *round) wakeWhere(g *hostedGroup, hasRoom func(*hostedGroup, int) bool) *move {
 	best := candidate{node: -1}
 	for place, node := range g.nodes {
 		if !p.mayWake(g, place) || !hasRoom(g, node) {
@@ -184,7 +184,7 @@ func (p *planner) wakeWhere(g *hostedGroup, hasRoom func(*hostedGroup, int) bool
 }
 
 // fitsByLimits reports whether a node has memory for one more group even if all fill up, and without a lower limit.
-func (p *planner) fitsByLimits(g *hostedGroup, node int) bool {
+func (p *round) fitsByLimits(g *hostedGroup, node int) bool {
 	if p.space != nil {
 		return !p.space.costsRoom(node, g.ID) && p.fits(g, node)
 	}
@@ -198,13 +198,13 @@ func (p *planner) fitsByLimits(g *hostedGroup, node int) bool {
 
 // fitsByRecords reports whether a node has memory for one more group, perhaps with a lower limit that evicts nothing. That takes the sizes of
 // all groups, which are too low while they start.
-func (p *planner) fitsByRecords(g *hostedGroup, node int) bool {
+func (p *round) fitsByRecords(g *hostedGroup, node int) bool {
 	return p.fits(g, node) && (p.measured || !p.space.costsRoom(node, g.ID))
 }
 
 // absentWarm returns the node of a warm replica that has been silent for long, if the group lacks a copy in memory without those. Otherwise
 // it returns "".
-func (p *planner) absentWarm(g *hostedGroup) (node string) {
+func (p *round) absentWarm(g *hostedGroup) (node string) {
 	if len(p.Absent) == 0 {
 		return ""
 	}
@@ -222,7 +222,7 @@ func (p *planner) absentWarm(g *hostedGroup) (node string) {
 }
 
 // wakeForOutage wakes a cold replica while a warm one is absent. An outage lowers no limit.
-func (p *planner) wakeForOutage(g *hostedGroup) *move {
+func (p *round) wakeForOutage(g *hostedGroup) *move {
 	absent := p.absentWarm(g)
 	if absent == "" {
 		return nil
@@ -232,7 +232,7 @@ func (p *planner) wakeForOutage(g *hostedGroup) *move {
 
 // wakeInstead wakes a cold replica for the warm one at a place, which must go and for which no other node has room. Its successor can
 // then be cold. why says what is true of that one.
-func (p *planner) wakeInstead(g *hostedGroup, from int, why string) *move {
+func (p *round) wakeInstead(g *hostedGroup, from int, why string) *move {
 	if g.cold[from] || p.surplus(g) > 0 {
 		return nil
 	}
@@ -246,7 +246,7 @@ func (p *planner) wakeInstead(g *hostedGroup, from int, why string) *move {
 
 // restoreWarm gives a group the copies in memory that the setting wants, as far as nothing is evicted. A cold replica wakes, or else moves
 // to a node with room. Witnesses keep theirs.
-func (p *planner) restoreWarm(g *hostedGroup) *move {
+func (p *round) restoreWarm(g *hostedGroup) *move {
 	if p.surplus(g) >= 0 || !p.mayChangeRoles(g) {
 		return nil
 	}
@@ -266,7 +266,7 @@ func (p *planner) restoreWarm(g *hostedGroup) *move {
 }
 
 // spreadWarm wakes a cold replica in a better failure domain than that of a warm one, if no limit falls.
-func (p *planner) spreadWarm(g *hostedGroup) *move {
+func (p *round) spreadWarm(g *hostedGroup) *move {
 	for at, node := range g.nodes {
 		if !p.mayTrade(g, at) || !p.fits(g, node) || p.space.costsRoom(node, g.ID) {
 			continue
@@ -285,7 +285,7 @@ func (p *planner) spreadWarm(g *hostedGroup) *move {
 }
 
 // beginWake proposes the first step. It waits while the node takes another replica.
-func (p *planner) beginWake(m *move) {
+func (p *round) beginWake(m *move) {
 	g, n := m.group, &p.hosts[m.to]
 	if g.changes || n.takes {
 		p.waiting = true
@@ -304,14 +304,14 @@ func (p *planner) beginWake(m *move) {
 }
 
 // setCold counts the replica at a place in another role.
-func (p *planner) setCold(g *hostedGroup, place int, cold bool) {
+func (p *round) setCold(g *hostedGroup, place int, cold bool) {
 	p.count(g, -1)
 	g.cold[place] = cold
 	p.count(g, 1)
 }
 
 // coolSurplus proposes the second step. Balancing waits for it, unless an outage is in the way.
-func (p *planner) coolSurplus() {
+func (p *round) coolSurplus() {
 	if p.Settings.MemoryCopies == 0 {
 		return
 	}
@@ -346,7 +346,7 @@ func (p *planner) coolSurplus() {
 
 // coolest returns the place of the warm replica that should become cold: one that has to go, or that shares its zone, or else the one on
 // the fullest node. The preferred leader comes last. held is the result of heldAfterMoves.
-func (p *planner) coolest(g *hostedGroup, held []int64) (coolest int) {
+func (p *round) coolest(g *hostedGroup, held []int64) (coolest int) {
 	var worst *candidate
 	for place, node := range g.nodes {
 		if g.cold[place] {
@@ -368,11 +368,11 @@ func (p *planner) coolest(g *hostedGroup, held []int64) (coolest int) {
 }
 
 // WaitingWakes says for people why cold replicas on data nodes stay cold, although their groups lack a copy in memory.
-func (m Map) WaitingWakes(r Report) (reasons []string) {
-	if !m.hasRoles() {
+func (pl Planner) WaitingWakes() (reasons []string) {
+	if !pl.cluster.hasRoles() {
 		return nil
 	}
-	p := m.plan(r)
+	p := pl.plan()
 	var full, reserved []string // groups
 	for i := range p.hosted {
 		g := &p.hosted[i]

@@ -14,7 +14,7 @@ import (
 // settled returns the map when the planner has nothing left to do.
 func settled(t *testing.T, m Map, r Report) Map {
 	t.Helper()
-	_, m = m.Foresee(r)
+	_, m = NewPlanner(m, r).Foresee()
 	return sure(t)(m, nil)
 }
 
@@ -26,7 +26,7 @@ func joined(t *testing.T, m Map, node string) Map {
 // sentences returns what the planner wants now.
 func sentences(m Map, r Report) string {
 	var all []string
-	for _, p := range m.Next(r) {
+	for _, p := range NewPlanner(m, r).Next() {
 		all = append(all, p.Summary().String())
 	}
 	return strings.Join(all, "; ")
@@ -107,7 +107,7 @@ func TestColdReplicaWakesDuringAnOutageIfTheLimitsHaveRoom(t *testing.T) {
 	report.Absent = report.Silent
 	for _, maxBytes := range []string{"auto", "400MiB"} {
 		m := sure(t)(first.WithSetting("max-bytes", maxBytes))
-		if got, why := sentences(m, report), m.WaitingWakes(report); got != "" || !strings.Contains(fmt.Sprint(why), "the limits leave its node no room") {
+		if got, why := sentences(m, report), NewPlanner(m, report).WaitingWakes(); got != "" || !strings.Contains(fmt.Sprint(why), "the limits leave its node no room") {
 			t.Errorf("max-bytes %s: changes %q, reasons %q", maxBytes, got, why)
 		}
 	}
@@ -140,7 +140,7 @@ func TestColdReplicasWarmAsFarAsNothingIsEvicted(t *testing.T) {
 		wantRoles(t, settled(t, m, filled(m, 45)), "n1 n2 "+m.Nodes[2].ID)
 		full := filled(m, 90)
 		after := settled(t, m, full)
-		if why := after.WaitingWakes(full); after.Capacity() < m.Capacity()/10*9-Slots || !strings.Contains(fmt.Sprint(why), "its node has no room") {
+		if why := NewPlanner(after, full).WaitingWakes(); after.Capacity() < m.Capacity()/10*9-Slots || !strings.Contains(fmt.Sprint(why), "its node has no room") {
 			t.Errorf("%s: the capacity goes from %d to %d; reasons %q", name, m.Capacity(), after.Capacity(), why)
 		}
 	}
@@ -178,8 +178,8 @@ func TestSplitsKeepTheRoles(t *testing.T) {
 	} {
 		m := sure(t)(sure(t)(roleMap(t, 1, c.memoryCopies, c.nodes).WithSetting("max-bytes", c.maxBytes)).WithGroups(2))
 		report := filled(m, c.percent)
-		got := fmt.Sprint(m.WaitingSplits(report))
-		for _, p := range m.Next(report) {
+		got := fmt.Sprint(NewPlanner(m, report).WaitingSplits())
+		for _, p := range NewPlanner(m, report).Next() {
 			got = fmt.Sprintf("%s, dormant %v", rolesOf(p.Change.Child.group()), p.Change.Child.Dormant)
 			if begun := sure(t)(m.WithChange(p.Group, p.Change)); begun.Capacity() < m.Capacity() {
 				t.Errorf("%+v: the split lowers the capacity", c)
@@ -222,9 +222,9 @@ func TestLargeClustersWithTwoCopiesUseTheirMemory(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := build(t)
-			changes, m := m.Foresee(filled(m, 100))
+			changes, m := NewPlanner(m, filled(m, 100)).Foresee()
 			copies := len(slices.DeleteFunc(changes, func(p Proposal) bool { return p.Change.Roles != nil }))
-			p := newPlanner(m, Report{})
+			p := newRound(m, Report{})
 			var disk float64
 			for _, n := range p.hosts {
 				disk = max(disk, n.disk*nodes/(3*wholeShare))

@@ -131,11 +131,11 @@ func TestReadersStayIfBalanceIsOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.Readers = []ZoneReaders{{"far", 1}}
-	_, m = m.WithNode(Node{ID: "b", Zone: "far"}).Foresee(Report{})
+	_, m = NewPlanner(m.WithNode(Node{ID: "b", Zone: "far"}), Report{}).Foresee()
 	m = m.WithNode(Node{ID: "c", Zone: "far"})
 	for off, want := range []int{1, 0} {
 		m.Settings.Unbalanced = int64(off)
-		if got := m.Next(Report{}); len(got) != want {
+		if got := NewPlanner(m, Report{}).Next(); len(got) != want {
 			t.Errorf("Unbalanced is %d: %+v, want %d moves", off, got, want)
 		}
 	}

@@ -30,14 +30,14 @@ func (m Map) WithRecovered(group uint64, node string) (Map, error) {
 
 // CheckRecovery returns an error if a group cannot recover from its replica on a node: because of [Map.WithRecovered], or because the replica
 // is cold, and the limits that make room for it would evict records of other groups.
-func (m Map) CheckRecovery(group uint64, node string, r Report) error {
-	next, err := m.WithRecovered(group, node)
+func (pl Planner) CheckRecovery(group uint64, node string) error {
+	next, err := pl.cluster.WithRecovered(group, node)
 	if err != nil {
 		return err
 	}
-	before, after := m.limits(), next.WithLimits().limits()
-	for _, g := range m.Groups {
-		if after[g.ID] < min(before[g.ID], r.Logical[g.ID]) {
+	before, after := pl.cluster.limits(), next.WithLimits().limits()
+	for _, g := range pl.cluster.Groups {
+		if after[g.ID] < min(before[g.ID], pl.report.Logical[g.ID]) {
 			return refuse("node", "%s has group %d only on disk, and room for it in memory would evict keys of group %d: "+
 				"restart it with more --memory, delete keys, or set a lower max-bytes", node, group, g.ID)
 		}

@@ -7,9 +7,9 @@ import "slices"
 
 // BlockingSplits returns the splits in progress that must be aborted, so that more repairs can begin now. Splits that are in no repair's
 // way continue.
-func (m Map) BlockingSplits(r Report) []Proposal {
+func (pl Planner) BlockingSplits() []Proposal {
 	var splits []Proposal
-	for _, g := range m.Groups {
+	for _, g := range pl.cluster.Groups {
 		if g.Dividing() {
 			splits = append(splits, Proposal{g.ID, *g.Change})
 		}
@@ -17,13 +17,13 @@ func (m Map) BlockingSplits(r Report) []Proposal {
 	if len(splits) == 0 {
 		return nil
 	}
-	possible := m.withoutChanges(splits).countRepairs(r)
-	if possible <= m.countRepairs(r) {
+	possible := NewPlanner(pl.cluster.withoutChanges(splits), pl.report).countRepairs()
+	if possible <= pl.countRepairs() {
 		return nil
 	}
 	for i := len(splits) - 1; i >= 0; i-- {
 		others := slices.Delete(slices.Clone(splits), i, i+1)
-		if m.withoutChanges(others).countRepairs(r) >= possible {
+		if NewPlanner(pl.cluster.withoutChanges(others), pl.report).countRepairs() >= possible {
 			splits = others
 		}
 	}
@@ -38,18 +38,18 @@ func (m Map) withoutChanges(aborted []Proposal) Map {
 }
 
 // countRepairs returns how many repairs can begin now.
-func (m Map) countRepairs(r Report) int {
-	p := newPlanner(m, r)
+func (pl Planner) countRepairs() int {
+	p := newRound(pl.cluster, pl.report)
 	p.meet(p.replaceLost, p.addMissing, p.wakeForOutage)
 	return len(p.found) + p.countReaderRepairs()
 }
 
 // countReaderRepairs returns how many broken or lost readers can be replaced now.
-func (p *planner) countReaderRepairs() (count int) {
+func (p *round) countReaderRepairs() (count int) {
 	if len(p.Readers) == 0 {
 		return 0
 	}
-	for _, next := range p.nextReaders(p.Report, p.space, p.found) {
+	for _, next := range NewPlanner(p.Map, p.Report).nextReaders(p.space, p.found) {
 		old := next.Change.Drop
 		if old != nil && (p.gone(*old) || p.Broken[Site{next.Group, old.Node}]) {
 			count++

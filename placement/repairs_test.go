@@ -11,7 +11,7 @@ const twelveNodes = "n1 n2 n3 n4 n5 n6 n7 n8 n9 n10 n11 n12"
 func splitting(t *testing.T, m Map) Map {
 	t.Helper()
 	m = sure(t)(m.WithGroups(2 * len(m.Groups)))
-	for _, p := range m.Next(filled(m, 10)) {
+	for _, p := range NewPlanner(m, filled(m, 10)).Next() {
 		m = sure(t)(m.WithChange(p.Group, p.Change))
 	}
 	if m.numGroups() == len(m.Groups) {
@@ -34,13 +34,13 @@ func TestNoRepairWaitsBehindASplit(t *testing.T) {
 	} {
 		m = splitting(t, m)
 		report := filled(m, 10)
-		if got := m.BlockingSplits(report); len(got) > 0 {
+		if got := NewPlanner(m, report).BlockingSplits(); len(got) > 0 {
 			t.Errorf("%s: %d splits are aborted without a repair", name, len(got))
 		}
 		for _, g := range m.Groups {
 			for _, r := range g.Members() {
 				report.Broken = map[Site]bool{{g.ID, r.Node}: true}
-				aborted := m.BlockingSplits(report)
+				aborted := NewPlanner(m, report).BlockingSplits()
 				if len(aborted) > 2 { // one at the sender, and one at the receiver
 					t.Errorf("%s: %d splits are aborted for one repair", name, len(aborted))
 				}
@@ -57,7 +57,7 @@ func TestASplitContinuesIfNoRepairIsPossible(t *testing.T) {
 	t.Parallel()
 	m := splitting(t, roleMap(t, 1, 0, "n1 n2 n3"))
 	report := Report{Broken: map[Site]bool{{1, "n3"}: true}, Unfit: map[string]bool{"n3": true}}
-	if got := m.BlockingSplits(report); len(got) > 0 {
+	if got := NewPlanner(m, report).BlockingSplits(); len(got) > 0 {
 		t.Errorf("aborted: %+v, although no node can take the replica", got)
 	}
 }

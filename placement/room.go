@@ -74,9 +74,9 @@ func (s *space) canCopy(node int, group uint64) bool {
 }
 
 // shortOfRoom reports whether a group is over three quarters full.
-func (m Map) shortOfRoom(r Report) bool {
-	for group, limit := range m.limits() {
-		if r.Logical[group] > limit/4*3 {
+func (pl Planner) shortOfRoom() bool {
+	for group, limit := range pl.cluster.limits() {
+		if pl.report.Logical[group] > limit/4*3 {
 			return true
 		}
 	}
@@ -84,21 +84,21 @@ func (m Map) shortOfRoom(r Report) bool {
 }
 
 // LacksRoom reports whether a group has too few replicas only because no node has room for another.
-func (m Map) LacksRoom(r Report) bool {
+func (pl Planner) LacksRoom() bool {
 	missing := func(r Report) (n int) {
-		_, after := m.Foresee(r)
+		_, after := NewPlanner(pl.cluster, r).Foresee()
 		for _, g := range after.Groups {
-			n += m.WantedCopies() - after.Copied(g)
+			n += pl.cluster.WantedCopies() - after.Copied(g)
 		}
 		return n
 	}
-	empty := r
+	empty := pl.report
 	empty.Logical = nil
-	return m.sized() && slices.ContainsFunc(m.Groups, func(g Group) bool { return m.Copied(g) < m.WantedCopies() }) && missing(r) > missing(empty)
+	return pl.cluster.sized() && slices.ContainsFunc(pl.cluster.Groups, func(g Group) bool { return pl.cluster.Copied(g) < pl.cluster.WantedCopies() }) && missing(pl.report) > missing(empty)
 }
 
 // widen begins the moves, or else the split, that raise the limit. No step lowers it.
-func (p *planner) widen() {
+func (p *round) widen() {
 	if slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Undivided }) {
 		return
 	}
@@ -129,7 +129,7 @@ func (p *planner) widen() {
 }
 
 // heldAfterMoves returns the shares in each node's memory when the moves in progress are done.
-func (p *planner) heldAfterMoves() []int64 {
+func (p *round) heldAfterMoves() []int64 {
 	held := slices.Clone(p.space.held)
 	for _, g := range p.Groups {
 		c := g.Change
@@ -143,7 +143,7 @@ func (p *planner) heldAfterMoves() []int64 {
 
 // splitForRoom splits one of the largest groups. The limit rises only when all the fullest nodes are relieved, so their groups split at
 // the same time.
-func (p *planner) splitForRoom() {
+func (p *round) splitForRoom() {
 	candidates := p.largest()
 	begun := p.split(forRoom)
 	if !begun {
@@ -159,27 +159,27 @@ func (p *planner) splitForRoom() {
 }
 
 // mostGroups returns up to how many groups so many data nodes split for room. With cold replicas, a node then has as many warm ones as without.
-func (p *planner) mostGroups(nodes int) int {
+func (p *round) mostGroups(nodes int) int {
 	return groupsPerNode * nodes * p.WantedCopies() / p.fewestWarm
 }
 
 const forRoom = "smaller groups use the nodes' memory better"
 
 // needsSplit reports whether a split may begin now, and smaller groups would allow a higher limit.
-func (p *planner) needsSplit() bool {
+func (p *round) needsSplit() bool {
 	return !p.onlyMoves && !p.waiting && p.atRest() && p.maySplitUnasked() && p.tooCoarse() && !p.nextSplitIsSmall()
 }
 
 // nextSplitIsSmall reports whether the group to split next is smaller than all would be after the last split for room. Then the groups that
 // are too coarse cannot be split, for example because of large keys.
-func (p *planner) nextSplitIsSmall() bool {
+func (p *round) nextSplitIsSmall() bool {
 	next := p.largest()
 	return len(next) > 0 && p.space.shares[next[0].ID]*int64(p.mostGroups(p.dataNodes())) < wholeShare
 }
 
 // nextSplitIsLarge reports whether the group to split next has over half of a node's even share of the cluster's records, and the nodes'
 // memory sets the limits. With cold replicas a node holds less, so smaller groups are large.
-func (p *planner) nextSplitIsLarge() bool {
+func (p *round) nextSplitIsLarge() bool {
 	next := p.largest()
 	if len(next) == 0 || len(p.Dormant) > 0 || p.leastRoom() == 0 {
 		return false
@@ -188,16 +188,16 @@ func (p *planner) nextSplitIsLarge() bool {
 }
 
 // tooCoarseAfterMoves reports whether moves alone cannot use the nodes' memory.
-func (p *planner) tooCoarseAfterMoves() bool {
+func (p *round) tooCoarseAfterMoves() bool {
 	report := p.Report
 	report.onlyMoves = true
-	_, after := p.Foresee(report)
-	return newPlanner(after, report).tooCoarse()
+	_, after := NewPlanner(p.Map, report).Foresee()
+	return newRound(after, report).tooCoarse()
 }
 
 // unburden returns a move from a node to one that then still allows a higher limit, or nil. The lower limit of the two nodes rises with each
 // move, so the moves end.
-func (p *planner) unburden(from int, limit int64) (best *move) {
+func (p *round) unburden(from int, limit int64) (best *move) {
 	home, least := &p.hosts[from], limit+limit/moveGain
 	highest := least
 	for i := range p.hosted {
@@ -224,7 +224,7 @@ func (p *planner) unburden(from int, limit int64) (best *move) {
 
 // atRest reports whether all members are up, and no group changes or still has the records of its other half. Otherwise a move may only have
 // to wait, which is no reason for a split: groups never merge.
-func (p *planner) atRest() bool {
+func (p *round) atRest() bool {
 	for _, n := range p.hosts {
 		if n.State == Member && !p.takesReplicas(n.Node) {
 			return false
@@ -238,7 +238,7 @@ func (p *planner) atRest() bool {
 }
 
 // placesAt returns how many warm copies of slots the nodes can hold at a limit, if each slot is in as many domains as possible.
-func (p *planner) placesAt(limit int64, d domain) (places int) {
+func (p *round) placesAt(limit int64, d domain) (places int) {
 	byDomain := map[string]int{}
 	for i, n := range p.hosts {
 		if n.takesWarm() {
@@ -254,7 +254,7 @@ func (p *planner) placesAt(limit int64, d domain) (places int) {
 
 // tooCoarse reports whether a data node has no warm replica, or the nodes could have a higher limit if single slots could move. While nodes keep room
 // for a copy of the largest group, it also holds until all groups are halved alike.
-func (p *planner) tooCoarse() bool {
+func (p *round) tooCoarse() bool {
 	higher := p.space.limit() + p.space.limit()/splitGain
 	nodes, idle := 0, false
 	for i, n := range p.hosts {
@@ -269,7 +269,7 @@ func (p *planner) tooCoarse() bool {
 }
 
 // warmSlots returns how many copies of slots the nodes have in memory, if no group lacks a replica.
-func (p *planner) warmSlots() int {
+func (p *round) warmSlots() int {
 	slots := p.wanted * Slots
 	even := p.evenShares()
 	for _, g := range p.Groups {

@@ -85,7 +85,7 @@ func changed(t rapid.TB, m Map, change func(Map) (Map, error)) Map {
 	}
 	step(change(m))
 	for range 1000 {
-		next := m.Next(filled(m, 100))
+		next := NewPlanner(m, filled(m, 100)).Next()
 		for _, p := range next {
 			step(m.WithChange(p.Group, p.Change))
 		}
@@ -157,19 +157,19 @@ func TestGrowthNeverEvictsOrOverfills(t *testing.T) {
 func TestNodesGoOnlyIfTheRecordsStillFit(t *testing.T) {
 	t.Parallel()
 	m := sizedMap(t, 4, 1000, 1000, 1000, 1000)
-	if _, err := m.Vacate("n4", Leaving, filled(m, 79)); err != nil {
+	if _, err := NewPlanner(m, filled(m, 79)).Vacate("n4", Leaving); err != nil {
 		t.Errorf("with room: %v", err)
 	}
 	full := filled(m, 81)
-	if _, err := m.Vacate("n4", Leaving, full); err == nil || !strings.Contains(err.Error(), "set max-bytes to 200MiB") {
+	if _, err := NewPlanner(m, full).Vacate("n4", Leaving); err == nil || !strings.Contains(err.Error(), "set max-bytes to 200MiB") {
 		t.Errorf("without room: %v", err)
 	}
 	full.Silent = map[string]bool{"n4": true}
-	if m.CheckSilent("n4", full) == nil || len(m.Next(full)) > 0 {
+	if NewPlanner(m, full).CheckSilent("n4") == nil || len(NewPlanner(m, full).Next()) > 0 {
 		t.Error("a silent node is replaced, although that evicts")
 	}
 	lost, _ := m.WithState("n4", Lost)
-	if !lost.LacksRoom(full) || lost.LacksRoom(filled(m, 50)) || m.LacksRoom(full) {
+	if !NewPlanner(lost, full).LacksRoom() || NewPlanner(lost, filled(m, 50)).LacksRoom() || NewPlanner(m, full).LacksRoom() {
 		t.Error("LacksRoom must hold only for the full cluster that has lost a node")
 	}
 	if replaced := grown(t, lost, 1000); len(replaced.Lost()) > 0 || len(replaced.Groups) != 4 {
@@ -219,8 +219,8 @@ func TestAChildIsDormantOnFullNodes(t *testing.T) {
 	} {
 		m, _ := atDormantLevel(sizedMap(t, 1, c.rooms...)).WithGroups(2)
 		report := filled(m, c.percent)
-		got := fmt.Sprint(m.WaitingSplits(report))
-		for _, p := range m.Next(report) {
+		got := fmt.Sprint(NewPlanner(m, report).WaitingSplits())
+		for _, p := range NewPlanner(m, report).Next() {
 			got = fmt.Sprintf("%d replicas, dormant %v", len(p.Change.Child.Replicas), slices.Sorted(slices.Values(p.Change.Child.Dormant)))
 		}
 		if !strings.Contains(got, c.want) {
@@ -258,7 +258,7 @@ func TestRolesNeverEvict(t *testing.T) {
 func (w *walk) settleWithoutEvictions() {
 	w.Map = w.WithLimits()
 	for range 200 {
-		next := w.Next(w.Report)
+		next := NewPlanner(w.Map, w.Report).Next()
 		if len(next) == 0 {
 			return
 		}

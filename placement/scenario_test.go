@@ -75,7 +75,7 @@ func (p *plans) divide(groups int) string {
 	if err != nil {
 		return "refused: " + err.Error()
 	}
-	moves, after := m.Foresee(placement.Report{})
+	moves, after := placement.NewPlanner(m, placement.Report{}).Foresee()
 	var lines []string
 	for _, move := range moves {
 		lines = append(lines, fmt.Sprintf("group %d: %s", move.Group, move.Change.Why))
@@ -86,7 +86,7 @@ func (p *plans) divide(groups int) string {
 
 // settle tells which replicas move.
 func (p *plans) settle() string {
-	moves, after := p.Foresee(placement.Report{})
+	moves, after := placement.NewPlanner(p.Map, placement.Report{}).Foresee()
 	p.Map = after
 	var b strings.Builder
 	for _, move := range moves {

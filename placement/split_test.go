@@ -52,7 +52,7 @@ func TestDividedGroupsKeepTheirSlots(t *testing.T) {
 			if m, err = m.WithGroups(groups); err != nil {
 				t.Fatal(err)
 			}
-			_, m = m.Foresee(placement.Report{})
+			_, m = placement.NewPlanner(m, placement.Report{}).Foresee()
 			if err := m.Check(); err != nil || len(m.Groups) < groups {
 				t.Fatalf("%d groups, want %d; %v", len(m.Groups), groups, err)
 			}

@@ -22,7 +22,7 @@ func (m Map) hasSurplus(g Group) bool {
 }
 
 // dropSurplus returns the move that drops the least useful voter of a group with too many, or nil.
-func (p *planner) dropSurplus(g *hostedGroup) *move {
+func (p *round) dropSurplus(g *hostedGroup) *move {
 	if !p.hasSurplus(g.Group) || g.settles {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (p *planner) dropSurplus(g *hostedGroup) *move {
 }
 
 // canSpare reports whether the invariants hold without the replica at a place.
-func (p *planner) canSpare(g *hostedGroup, spare int) bool {
+func (p *round) canSpare(g *hostedGroup, spare int) bool {
 	voters := len(g.Replicas) - 1
 	var working, cold int
 	for place := range g.Replicas {
@@ -57,13 +57,13 @@ func (p *planner) canSpare(g *hostedGroup, spare int) bool {
 }
 
 // works reports whether the replica at a place is sound and, if it is warm, has caught up.
-func (p *planner) works(g *hostedGroup, place int) bool {
+func (p *round) works(g *hostedGroup, place int) bool {
 	r := g.Replicas[place]
 	return p.isSound(g.ID, r) && (g.cold[place] || p.Awake == nil || p.Awake[Site{g.ID, r.Node}])
 }
 
 // compareUse is negative if a group needs the replica at place a less than the one at b.
-func (p *planner) compareUse(g *hostedGroup, a, b int) int {
+func (p *round) compareUse(g *hostedGroup, a, b int) int {
 	first := &p.hosts[g.nodes[a]]
 	second := &p.hosts[g.nodes[b]]
 	return cmp.Or(
@@ -85,14 +85,14 @@ func falseFirst(a, b bool) int {
 	return 1
 }
 
-func (p *planner) beginDrop(m *move) {
+func (p *round) beginDrop(m *move) {
 	dropped := m.group.Replicas[m.from]
 	p.found = append(p.found, Proposal{m.group.ID, Change{Drop: &dropped, Surplus: true, Why: m.why}})
 	p.startDrop(m.group, m.from)
 }
 
 // startDrop counts the replica at a place as dropped. Its node takes no other one until its memory is free.
-func (p *planner) startDrop(g *hostedGroup, place int) {
+func (p *round) startDrop(g *hostedGroup, place int) {
 	g.changes = true
 	p.room--
 	p.hosts[g.nodes[place]].takes = true

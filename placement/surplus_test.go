@@ -37,7 +37,7 @@ func TestTheLeastUsefulReplicasAreDropped(t *testing.T) {
 	} {
 		m := withUpgraded(t, roleMap(t, 1, 0, test.nodes), ReplicasSetting, "1")
 		test.report.Standalone = true
-		changes, after := m.Foresee(test.report)
+		changes, after := NewPlanner(m, test.report).Foresee()
 		copies := slices.ContainsFunc(changes, func(p Proposal) bool { return !p.Change.Surplus })
 		if got := rolesOf(after.Groups[0]); got != test.want || copies {
 			t.Errorf("%s: the group is on %s after %+v, want %s", name, got, changes, test.want)
@@ -60,7 +60,7 @@ func TestAFullClusterGainsRoomWithFewerReplicas(t *testing.T) {
 func TestOlderClientsAcceptAMapThatDropsAVoter(t *testing.T) {
 	t.Parallel()
 	m := withUpgraded(t, roleMap(t, 1, 0, "n1 n2 w1"), ReplicasSetting, "1")
-	m = sure(t)(m.WithChange(1, m.Next(Report{})[0].Change))
+	m = sure(t)(m.WithChange(1, NewPlanner(m, Report{}).Next()[0].Change))
 	m.Groups[0].Change.Surplus = false // they do not know the field
 	sure(t)(m, nil)
 }
@@ -68,7 +68,7 @@ func TestOlderClientsAcceptAMapThatDropsAVoter(t *testing.T) {
 func TestAPlannedDropIsVoidOnceReplicasAreRaised(t *testing.T) {
 	t.Parallel()
 	m := withUpgraded(t, roleMap(t, 1, 0, "n1 n2 n3"), ReplicasSetting, "1")
-	drop := m.Next(Report{})[0].Change
+	drop := NewPlanner(m, Report{}).Next()[0].Change
 	m = sure(t)(m.WithSetting(ReplicasSetting, "3"))
 	m = sure(t)(m.WithChange(1, drop))
 	if c := m.Groups[0].Change; c != nil {

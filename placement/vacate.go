@@ -8,27 +8,27 @@ import (
 
 // Vacate returns the moves after which a node that leaves or is lost has no replicas. It refuses if the other nodes cannot take
 // them all.
-func (m Map) Vacate(node string, s NodeState, r Report) ([]Proposal, error) {
-	next, err := m.WithState(node, s)
+func (pl Planner) Vacate(node string, s NodeState) ([]Proposal, error) {
+	next, err := pl.cluster.WithState(node, s)
 	if err != nil {
 		return nil, err
 	}
-	moves, after := next.Foresee(r)
+	moves, after := NewPlanner(next, pl.report).Foresee()
 	if len(after.namedOn(node)) == 0 {
 		return moves, nil
 	}
-	r.Memory, r.Logical = nil, nil
-	_, emptied := next.Foresee(r)
+	pl.report.Memory, pl.report.Logical = nil, nil
+	_, emptied := NewPlanner(next, pl.report).Foresee()
 	if len(emptied.namedOn(node)) > 0 {
 		return nil, refuse("node", "no other node can take its replicas")
 	}
-	if m.sized() {
+	if pl.cluster.sized() {
 		return nil, refuse("node", "the other nodes have no room for its records, unless you delete some, or set max-bytes to %s until it has left",
-			FormatSize(max(emptied.WithLimits().Capacity()/int64(len(m.Groups))>>20<<20, MinCapacity)))
+			FormatSize(max(emptied.WithLimits().Capacity()/int64(len(pl.cluster.Groups))>>20<<20, MinCapacity)))
 	}
 	bytes := int64(0)
-	for _, g := range m.namedOn(node) {
-		bytes += r.Bytes[g]
+	for _, g := range pl.cluster.namedOn(node) {
+		bytes += pl.report.Bytes[g]
 	}
 	return nil, refuse("node", "the other nodes have no room for its %.1f GiB: they fill at most %d %% of --memory", float64(bytes)/(1<<30), Fullest)
 }
@@ -44,17 +44,17 @@ func (m Map) namedOn(node string) (groups []uint64) {
 }
 
 // CheckSilent returns nil if others should replace a node that has been silent for too long.
-func (m Map) CheckSilent(node string, r Report) error {
-	home, _ := m.Node(node)
+func (pl Planner) CheckSilent(node string) error {
+	home, _ := pl.cluster.Node(node)
 	silent, silentNear, near := 0, 0, 0 // the last two: in its zone
-	for _, n := range m.Nodes {
+	for _, n := range pl.cluster.Nodes {
 		if n.State == Lost {
 			continue
 		}
 		if n.Zone == home.Zone {
 			near++
 		}
-		if r.Silent[n.ID] {
+		if pl.report.Silent[n.ID] {
 			silent++
 			if n.Zone == home.Zone {
 				silentNear++
@@ -62,30 +62,30 @@ func (m Map) CheckSilent(node string, r Report) error {
 		}
 	}
 	switch {
-	case 3*silent > len(m.Nodes):
+	case 3*silent > len(pl.cluster.Nodes):
 		return refuse("node", "more than a third of all nodes are silent")
 	case home.Zone != "" && near > 1 && silentNear == near:
 		return refuse("node", "all %d nodes of zone %s are silent, and the other zones have the data", near, home.Zone)
 	}
-	if err := m.CheckMajorities(node, r); err != nil {
+	if err := pl.CheckMajorities(node); err != nil {
 		return err
 	}
-	if _, err := m.Vacate(node, Lost, r); err != nil {
+	if _, err := pl.Vacate(node, Lost); err != nil {
 		return err
 	}
-	lost, _ := m.WithState(node, Lost) // Vacate has done so too
-	_, after := lost.Foresee(r)
+	lost, _ := pl.cluster.WithState(node, Lost) // Vacate has done so too
+	_, after := NewPlanner(lost, pl.report).Foresee()
 	after = after.WithLimits()
-	if after.Capacity() < m.Capacity() && after.shortOfRoom(r) {
+	if after.Capacity() < pl.cluster.Capacity() && NewPlanner(after, pl.report).shortOfRoom() {
 		return refuse("node", "the other nodes would have little room left for writes")
 	}
 	return nil
 }
 
 // CheckMajorities returns an error if a group would have no majority without a node. Other replicas may be silent, too.
-func (m Map) CheckMajorities(node string, r Report) error {
-	p := planner{Map: m, Report: r}
-	for _, g := range m.Groups {
+func (pl Planner) CheckMajorities(node string) error {
+	p := round{Map: pl.cluster, Report: pl.report}
+	for _, g := range pl.cluster.Groups {
 		at := g.on(node)
 		others := slices.DeleteFunc(p.sound(g), func(place int) bool { return place == at })
 		if at >= 0 && 2*len(others) <= len(g.Replicas) {
@@ -96,8 +96,8 @@ func (m Map) CheckMajorities(node string, r Report) error {
 }
 
 // Risks says for people what could go wrong before these changes are done.
-func (m Map) Risks(changes []Proposal, r Report) (risks []string) {
-	p := planner{Map: m, Report: r}
+func (pl Planner) Risks(changes []Proposal) (risks []string) {
+	p := round{Map: pl.cluster, Report: pl.report}
 	var stuck, bare, unfit []string // groups without a majority, groups that need all that is left, and nodes
 	add := func(all *[]string, name string) {
 		if !slices.Contains(*all, name) {
@@ -105,7 +105,7 @@ func (m Map) Risks(changes []Proposal, r Report) (risks []string) {
 		}
 	}
 	for _, c := range changes {
-		if g, known := m.Group(c.Group); known {
+		if g, known := pl.cluster.Group(c.Group); known {
 			switch sound := len(p.sound(g)); {
 			case 2*sound <= len(g.Replicas):
 				add(&stuck, fmt.Sprint(g.ID))
@@ -113,8 +113,8 @@ func (m Map) Risks(changes []Proposal, r Report) (risks []string) {
 				add(&bare, fmt.Sprint(g.ID))
 			}
 		}
-		for _, n := range m.Nodes {
-			if c.Change.adds(n.ID) && (r.Silent[n.ID] || r.Unfit[n.ID]) {
+		for _, n := range pl.cluster.Nodes {
+			if c.Change.adds(n.ID) && (pl.report.Silent[n.ID] || pl.report.Unfit[n.ID]) {
 				add(&unfit, n.ID)
 			}
 		}

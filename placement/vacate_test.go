@@ -24,7 +24,7 @@ func TestNodesLeaveOnlyIfOthersHaveRoom(t *testing.T) {
 		for id := range f.Memory {
 			f.Memory[id] = tc.memory
 		}
-		moves, err := f.Vacate("n000", placement.Leaving, f.Report)
+		moves, err := placement.NewPlanner(f.Map, f.Report).Vacate("n000", placement.Leaving)
 		if tc.refusal != "" {
 			wantRefusal(t, err, "node", tc.refusal)
 		} else if left := len(f.Replicas("n000")); err != nil || len(moves) < left || left == 0 {
@@ -48,7 +48,7 @@ func TestSilentNodesAreReplacedUnlessTheNetworkIsTheCause(t *testing.T) {
 	} {
 		f := newFleet(t, 9, 12, 32*gib)
 		f.silence(tc.silent...)
-		if err := f.CheckSilent("n000", f.Report); tc.refusal != "" {
+		if err := placement.NewPlanner(f.Map, f.Report).CheckSilent("n000"); tc.refusal != "" {
 			wantRefusal(t, err, "node", tc.refusal)
 		} else if err != nil {
 			t.Error(err)
@@ -80,7 +80,7 @@ func TestRisksOfChanges(t *testing.T) {
 		for _, node := range tc.silent {
 			r.Silent[node] = true
 		}
-		if got := m.Risks(changes, r); !slices.Equal(got, tc.want) {
+		if got := placement.NewPlanner(m, r).Risks(changes); !slices.Equal(got, tc.want) {
 			t.Errorf("%v are silent: %q, want %q", tc.silent, got, tc.want)
 		}
 	}

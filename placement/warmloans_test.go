@@ -42,7 +42,7 @@ func (c *lendingCache) compete(describe func(group uint64) describer) (changes i
 			u.Recency.Group = describe(group)(u.Bytes)
 			report.Usage[group] = u
 		}
-		division, due := c.NextDivision(report)
+		division, due := NewPlanner(c.Map, report).NextDivision()
 		if due {
 			c.take(c.WithDivision(division), nil)
 		}

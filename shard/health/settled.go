@@ -26,10 +26,10 @@ func Settled(m placement.Map, answers []op.NodeStatus) bool {
 	report := NewReport(answers)
 	changing = changing || len(report.Dormant) > 0 || !rolesFollowed(m, answers)
 	report.Awake, report.Cold = nil, nil // a replica that has to go cold counts even while the others catch up
-	return !changing && m.Wanted <= len(m.Groups) && len(m.Lost()) == 0 && allKnowTheMap(answers) && len(m.Next(report)) == 0
+	return !changing && m.Wanted <= len(m.Groups) && len(m.Lost()) == 0 && allKnowTheMap(answers) && len(placement.NewPlanner(m, report).Next()) == 0
 }
 
-// NewReport returns what [placement.Map.Next] has to know, from the status of all nodes.
+// NewReport returns what [placement.Planner.Next] has to know, from the status of all nodes.
 func NewReport(answers []op.NodeStatus) placement.Report {
 	report := placement.Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[placement.Site]bool{}, Outdated: map[placement.Site]bool{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}, Logical: map[uint64]int64{}}
 	report.Usage, report.Shedding = usageOfGroups(answers)

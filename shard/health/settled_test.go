@@ -71,7 +71,7 @@ func TestNoReplicaIsReplacedWithoutAMajority(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if next := m.Next(NewReport(answers)); len(next) != c.changes {
+		if next := placement.NewPlanner(m, NewReport(answers)).Next(); len(next) != c.changes {
 			t.Errorf("%v: want %d changes, got %+v", c.roles, c.changes, next)
 		}
 	}

@@ -54,7 +54,7 @@ func (c *Cluster) SetNode(id, state string) {
 func (c *Cluster) Settle(what string, settled func(placement.Map) bool) {
 	c.T.Helper()
 	for range 120 {
-		if m := c.ClusterMap(); settled(m) && len(m.Next(placement.Report{Standalone: c.standalone()})) == 0 && !Changing(m) {
+		if m := c.ClusterMap(); settled(m) && len(placement.NewPlanner(m, placement.Report{Standalone: c.standalone()}).Next()) == 0 && !Changing(m) {
 			return
 		}
 		time.Sleep(500 * time.Millisecond)

@@ -104,7 +104,9 @@ func nodeStateAction(con *console.Console, state string, change func(m placement
 // empty says that a node is leaving or lost, and waits until it has no replicas.
 func empty(ctx context.Context, cmd *console.Invocation, node, state string, s placement.NodeState) error {
 	if cmd.CLI.Bool("dry-run") {
-		return dryRun(ctx, cmd, func(m placement.Map, r placement.Report) ([]placement.Proposal, error) { return m.Vacate(node, s, r) })
+		return dryRun(ctx, cmd, func(m placement.Map, r placement.Report) ([]placement.Proposal, error) {
+			return placement.NewPlanner(m, r).Vacate(node, s)
+		})
 	}
 	if err := direct.Of(cmd.Client).Change(ctx, op.SetNode{Node: node, State: state}); err != nil {
 		return fmt.Errorf("changing node %s: %w", console.Quoted(node), err)

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// planner counts as if the changes in progress were done. Nodes and groups are indices here.
-type planner struct {
+// round plans one set of proposals. It counts as if the changes in progress were done. Nodes and groups are indices here.
+type round struct {
 	Map
 	Report
 	votes   func(Node) bool // see Map.voting
@@ -23,7 +23,7 @@ type planner struct {
 	fewestWarm int                  // see Map.fewestWarmCopies
 	measured   bool                 // the report has the sizes of all groups
 
-	obstacles []string // see Map.WaitingSplits
+	obstacles []string // see Planner.WaitingSplits
 }
 
 // host is a node.
@@ -74,8 +74,8 @@ type move struct {
 	drops bool // the replica at from gets no successor
 }
 
-func newPlanner(m Map, r Report) *planner {
-	p := &planner{Map: m, Report: r, votes: m.voting(), space: newSpace(m, r), hosts: make([]host, len(m.Nodes)), hosted: make([]hostedGroup, len(m.Groups)), room: max(1, len(m.Groups)/4)}
+func newRound(m Map, r Report) *round {
+	p := &round{Map: m, Report: r, votes: m.voting(), space: newSpace(m, r), hosts: make([]host, len(m.Nodes)), hosted: make([]hostedGroup, len(m.Groups)), room: max(1, len(m.Groups)/4)}
 	p.peers = map[coldPeer]float64{}
 	usual := usualMemory(m, r)
 	for i, n := range m.Nodes {
@@ -110,7 +110,7 @@ func usualMemory(m Map, r Report) float64 {
 }
 
 // add counts the replicas of a group.
-func (p *planner) add(g *hostedGroup, placed Group) {
+func (p *round) add(g *hostedGroup, placed Group) {
 	*g = hostedGroup{Group: placed, bytes: p.Bytes[placed.ID], nodes: make([]int, len(placed.Replicas)), cold: make([]bool, len(placed.Replicas))}
 	g.weight = float64(max(g.bytes, lightest))
 	g.bulk = g.weight
@@ -154,7 +154,7 @@ func (p *planner) add(g *hostedGroup, placed Group) {
 }
 
 // sound returns the places of the replicas of a group that run and have their data.
-func (p *planner) sound(g Group) (places []int) {
+func (p *round) sound(g Group) (places []int) {
 	for place, r := range g.Replicas {
 		if p.isSound(g.ID, r) {
 			places = append(places, place)
@@ -163,12 +163,12 @@ func (p *planner) sound(g Group) (places []int) {
 	return places
 }
 
-func (p *planner) isSound(group uint64, r Replica) bool {
+func (p *round) isSound(group uint64, r Replica) bool {
 	return !p.Silent[r.Node] && !p.gone(r) && !p.Broken[Site{group, r.Node}]
 }
 
 // count adds the replicas of a group to their nodes, or takes them away.
-func (p *planner) count(g *hostedGroup, sign int) {
+func (p *round) count(g *hostedGroup, sign int) {
 	for place, node := range g.nodes {
 		n := &p.hosts[node]
 		n.disk += float64(sign) * g.bulk
@@ -188,7 +188,7 @@ func (p *planner) count(g *hostedGroup, sign int) {
 }
 
 // start counts a move as done. But its nodes have work with it.
-func (p *planner) start(m *move) {
+func (p *round) start(m *move) {
 	g := m.group
 	p.startSending(g)
 	p.hosts[m.to].takes = true
@@ -204,7 +204,7 @@ func (p *planner) start(m *move) {
 }
 
 // startSending notes that a group changes, and that its leader has work with it.
-func (p *planner) startSending(g *hostedGroup) {
+func (p *round) startSending(g *hostedGroup) {
 	if g.source >= 0 {
 		p.hosts[g.source].sending = true
 	}
@@ -213,7 +213,7 @@ func (p *planner) startSending(g *hostedGroup) {
 }
 
 // begin proposes a move. It has to wait if its group changes already, if another change keeps the group's leader busy, or if there are too many.
-func (p *planner) begin(m *move) {
+func (p *round) begin(m *move) {
 	if m == nil || m.group.source < 0 {
 		return
 	}
@@ -238,4 +238,4 @@ func (p *planner) begin(m *move) {
 }
 
 // busy reports whether the leader of a group is sending another group's data.
-func (p *planner) busy(g *hostedGroup) bool { return p.hosts[g.source].sending }
+func (p *round) busy(g *hostedGroup) bool { return p.hosts[g.source].sending }
