@@ -13,9 +13,6 @@ import (
 
 const chartDir = "../../deploy/helm/ringraft"
 
-// chartWithoutSchema is the commit of release 1.1.0.
-const chartWithoutSchema = "23447685"
-
 func TestChartValues(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
@@ -26,49 +23,6 @@ func TestChartValues(t *testing.T) {
 	t.Run("wrong", checkWrongChartValues)
 	t.Run("recovery", checkRecoveryJob)
 	t.Run("witness", checkWitnessPod)
-	t.Run("of 1.1.0", checkValuesOfChartWithoutSchema)
-}
-
-// checkValuesOfChartWithoutSchema gives each value of chart 1.1.0 other types, and unknown fields. Both charts must render them.
-func checkValuesOfChartWithoutSchema(t *testing.T) {
-	t.Parallel()
-	released := filepath.Join(t.TempDir(), "chart.tgz")
-	out, err := exec.Command("git", "-C", "../..", "archive", "-o", released, chartWithoutSchema+":deploy/helm", "ringraft").CombinedOutput()
-	if err != nil {
-		t.Skipf("the sources come without git's history: %s", out)
-	}
-	// A run of helm is slow, so each run changes many values.
-	const texts = "image.repository image.tag image.pullPolicy nodes initialNodes replicas groups certs.secret adminSecret " +
-		"sentinel.enabled sentinel.name storage.size storage.className resources.requests.cpu resources.requests.memory " +
-		"resources.limits.memory maxBytes terminationGracePeriodSeconds clusterDomain zones.label environment.A " +
-		"serviceMonitor.enabled serviceMonitor.labels.a nodeSelector.a podAnnotations.a podLabels serviceAccountName fullnameOverride enabled " +
-		"service jobs scaleDown prometheusRule pruneUsers topologySpreadConstraints"
-	const objects = "image certs sentinel storage resources resources.limits zones serviceMonitor global persistence"
-	const optional = "image.pullSecrets users sentinel resources serviceMonitor.labels nodeSelector tolerations podAnnotations"
-	each := func(names, suffix string) string { return strings.ReplaceAll(names, " ", suffix+",") + suffix }
-	for _, flag := range []string{
-		"--set-string=" + each(texts, "=5"),
-		"--set=" + each(texts, "=2"),
-		"--set=" + each(texts, "=0"),
-		"--set=" + each(texts, "=null"),
-		"--set=" + each(texts, "="),
-		"--set=" + each(objects, ".unknown=x"),
-		"--set=" + each(optional, "="),
-		"--set=" + each(optional, "=null"),
-		"--set=" + each(optional, "=false"),
-		"--set-json=" + each(optional, "={}"),
-		"--set-json=" + each(optional, "=[]"),
-		"--set=users[0].name=ops,users[0].may=admin,users[0].comment=x,users[1].name=true",
-		"--set=storage.size=1Pi,resources.limits.ephemeral-storage=1E9,resources.requests=null",
-		"--set=storage.size=10GB,image.pullSecrets={a},environment.A={a,b},podAnnotations.a=true",
-	} {
-		for chart, upgradeStep := range map[string][]string{released: nil, chartDir: {"--set=password.generate=true"}} {
-			out, err := exec.Command("helm", append([]string{"template", chart, flag}, upgradeStep...)...).CombinedOutput()
-			if err != nil {
-				t.Errorf("helm template %s %s: %v\n%s", chart, flag, err, out)
-			}
-		}
-	}
 }
 
 // checkChartValues renders the chart with other values than those of TestChart.

@@ -61,17 +61,15 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- /* The labels of a pod, from the list of the root and the chart's own labels. Selectors depend on those, so they win. */}}
 {{- define "podLabels" -}}
 {{- $labels := last . | fromYaml }}
-{{- if kindIs "map" (first .).Values.podLabels }}
 {{- range $key, $value := (first .).Values.podLabels }}
 {{- if not (hasKey $labels $key) }}{{ $_ := set $labels $key (include "text" $value) }}{{ end }}
-{{- end }}
 {{- end }}
 {{- toYaml $labels }}
 {{- end }}
 
 {{- /* The annotations of a pod, from those in the values. Without a default, kubectl remarks on the init container at each call. */}}
 {{- define "podAnnotations" -}}
-{{- merge (include "section" . | fromJson) (dict "kubectl.kubernetes.io/default-container" "ringraft") | toYaml }}
+{{- merge (deepCopy (. | default dict)) (dict "kubectl.kubernetes.io/default-container" "ringraft") | toYaml }}
 {{- end }}
 
 {{- /* The fields that all containers share. */}}
@@ -107,11 +105,6 @@ securityContext:
 {{- /* "helm upgrade --reuse-values" leaves out the defaults of values that the last chart did not have. So templates repeat them. */}}
 {{- define "clusterDomain" -}}
 {{ .Values.clusterDomain | default "cluster.local" }}
-{{- end }}
-
-{{- /* A map of values as JSON. Anything else gives {}, because older charts ignored the name. */}}
-{{- define "section" -}}
-{{ if kindIs "map" . }}{{ toJson . }}{{ else }}{}{{ end }}
 {{- end }}
 
 {{- /* A value as text. Helm reads numbers as floats, and would print 20261226 as 2.0261226e+07. */}}
@@ -215,7 +208,7 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 
 {{- /* The number of ports for Redis Cluster clients. Empty if the nodes have none. */}}
 {{- define "redisCluster" -}}
-{{- if and (kindIs "map" .Values.redisCluster) (eq (toString .Values.redisCluster.enabled) "true") }}
+{{- if eq (toString (.Values.redisCluster).enabled) "true" }}
 {{- $count := .Values.redisCluster.ports | default 1 | int }}
 {{- if gt $count 401 }}{{ fail (printf "redisCluster.ports is %d; the limit is 401, since port 7401 is in use" $count) }}{{ end }}
 {{- $count }}
@@ -259,7 +252,7 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{- end }}
 {{- range $i, $user := .Values.users | default list }}
 {{- $rest := omit $user "name" "may" "reads" "writes" "off" "false" "maxConnections" "maxMemory" "maxRate" "maxScriptMs" }}
-{{- if (include "section" $user.password | fromJson).secret }}{{ $rest = omit $rest "password" }}{{ end }}
+{{- if ($user.password).secret }}{{ $rest = omit $rest "password" }}{{ end }}
 {{- range keys $rest }}{{ $unknown = append $unknown (printf "users[%d].%s" $i .) }}{{ end }}
 {{- end }}
 {{- sortAlpha $unknown | join ", " }}

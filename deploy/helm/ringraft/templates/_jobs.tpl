@@ -38,13 +38,13 @@
 {{- end }}
 {{- $env := include "login" . | fromJson | merge (dict "RINGRAFT_ENDPOINTS" (join "," $endpoints) "RINGRAFT_TIMEOUT" "60s") }}
 {{- if not .Values.insecure }}{{ $_ := set $env "RINGRAFT_CERTS" "/certs" }}{{ end }}
-{{- range $key, $value := (include "section" .Values.jobs | fromJson).environment }}{{ $_ := set $env $key $value }}{{ end }}
+{{- range $key, $value := (.Values.jobs).environment }}{{ $_ := set $env $key $value }}{{ end }}
 {{- toJson $env }}
 {{- end }}
 
 {{- define "jobResources" -}}
 {{- $default := dict "requests" (dict "cpu" "100m" "memory" "128Mi") "limits" (dict "cpu" "1" "memory" "128Mi") }}
-{{- (include "section" .Values.jobs | fromJson).resources | default $default | toJson }}
+{{- (.Values.jobs).resources | default $default | toJson }}
 {{- end }}
 
 {{- /* The fields of a Job's pod, except restartPolicy, containers and volumes. */}}

@@ -40,7 +40,7 @@
 
 {{- /* "true" if a generated Secret that Helm does not find is really missing. Otherwise a new one would replace it. */}}
 {{- define "createsSecrets" -}}
-{{ if or (include "connected" .) (include "section" .Values.helmTemplate | fromJson).createSecrets }}true{{ end }}
+{{ if or (include "connected" .) (.Values.helmTemplate).createSecrets }}true{{ end }}
 {{- end }}
 
 {{- /* "true" if the selector of the nodes' StatefulSet leaves out the witness. A selector cannot change, so an existing one stays. */}}
@@ -48,7 +48,7 @@
 {{- with include "existingNodes" . | fromJson }}
 {{- if (.spec.selector).matchExpressions }}true{{ end }}
 {{- else }}
-{{- $stated := (include "section" .Values.helmTemplate | fromJson).selectorExcludesWitness }}
+{{- $stated := (.Values.helmTemplate).selectorExcludesWitness }}
 {{- if or $stated (and (include "connected" .) (include "witness" .)) }}true{{ end }}
 {{- end }}
 {{- end }}
@@ -70,7 +70,7 @@
 not, and can then write the hook only by server-side apply, which it does not use for a release that Helm 3 has installed.
 */}}
 {{- define "deletesVolumes" -}}
-{{- $values := include "section" .Values.scaleDown | fromJson }}
+{{- $values := .Values.scaleDown | default dict }}
 {{- $able := hasPrefix "v3." .Capabilities.HelmVersion.Version }}
 {{- range ((include "existingNodes" . | fromJson).metadata).managedFields }}
 {{- if and (hasPrefix "helm" .manager) (eq .operation "Apply") }}{{ $able = true }}{{ end }}

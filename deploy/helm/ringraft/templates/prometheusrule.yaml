@@ -1,4 +1,4 @@
-{{- $values := include "section" .Values.prometheusRule | fromJson }}
+{{- $values := .Values.prometheusRule | default dict }}
 {{- if $values.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

@@ -1,6 +1,6 @@
 {{- /* Nodes leave the cluster before their pods are deleted. nodes=0 only stops the cluster, and removes no node. */}}
 {{- $name := include "name" . }}
-{{- $values := include "section" .Values.scaleDown | fromJson }}
+{{- $values := .Values.scaleDown | default dict }}
 {{- $nodes := int .Values.nodes }}
 {{- if and (gt $nodes 0) (ne (toString $values.enabled) "false") }}
 {{- $pods := int ((include "existingNodes" . | fromJson).spec).replicas }}
@@ -12,8 +12,7 @@
 {{- end }}
 {{- if include "connected" . }}
 {{- /* A rollback to this revision may come from any number of nodes. It must also work when it is the repair of a broken cluster. */}}
-{{- $script := printf `ringraft help cluster shrink >/dev/null || exit 0 # an image of 1.3
-%[1]s --dry-run --timeout 10s || [ $? = 2 ] || exit 0 # no majority, or no login
+{{- $script := printf `%[1]s --dry-run --timeout 10s || [ $? = 2 ] || exit 0 # no majority, or no login
 exec %[1]s` $shrink }}
 {{- $jobs = append $jobs (dict "name" "rollback" "hook" "pre-rollback" "command" (list "sh" "-ec" $script)) }}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- $name := include "name" . }}
-{{- $values := include "section" .Values.service | fromJson }}
+{{- $values := .Values.service | default dict }}
 # Clients connect here, to any node that is ready.
 apiVersion: v1
 kind: Service

@@ -20,7 +20,6 @@ and fields. So the next upgrade can reset a field that the values no longer name
 {{- $env := include "jobEnvironment" . | fromJson }}
 {{- $changes := list }}
 {{- $listed := dict }}
-{{- $onlyRights := true }}
 {{- range $i, $given := .Values.users | default list }}
 {{- $user := deepCopy $given }}
 {{- /* YAML reads the key off as false, unless it is in quotes. */}}
@@ -40,12 +39,11 @@ and fields. So the next upgrade can reset a field that the values no longer name
 {{- if and $change.off (eq $change.name (include "certifiedAdmin" $)) }}
 {{- fail "the first of users cannot be off, because the chart logs in as that user" }}
 {{- end }}
-{{- with (include "section" $user.password | fromJson).secret }}
+{{- with ($user.password).secret }}
 {{- $source := dict "name" (include "text" .) "key" (include "text" $user.password.key | default "password") }}
 {{- $_ := set $change "password_variable" (printf "PASSWORD_%d" $i) }}
 {{- $_ := set $env $change.password_variable (dict "valueFrom" (dict "secretKeyRef" $source)) }}
 {{- end }}
-{{- if omit $change "name" "may" "reads" "writes" }}{{ $onlyRights = false }}{{ end }}
 {{- $_ := set $listed $change.name $named }}
 {{- $changes = append $changes $change }}
 {{- end }}
@@ -55,7 +53,6 @@ and fields. So the next upgrade can reset a field that the values no longer name
 {{- else if and $prune (not $ownsPassword) }}
 {{- if not (or $.Values.users $hasPassword) }}{{ fail "pruneUsers cannot remove the last administrator; keep it in users" }}{{ end }}
 {{- $changes = append $changes (dict "name" $user "remove" true) }}
-{{- $onlyRights = false }}
 {{- else }}
 {{- $_ := set $listed $user $fields }}
 {{- end }}
@@ -64,7 +61,6 @@ and fields. So the next upgrade can reset a field that the values no longer name
 {{- $_ := set $env "USERS" (dict "users" $changes | toJson | replace "$" "$$") }}
 {{- $_ := set $env "RINGRAFT_ENDPOINTS" (printf "%s:7401" $name) }}
 {{- $script := `printf %s "$USERS" | ringraft user apply -` }}
-{{- if $onlyRights }}{{ $script = printf "%s\n%s" (include "usersOfImage1.3" .) $script }}{{ end }}
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -97,15 +93,4 @@ metadata:
     helm.sh/hook-weight: "1"
 data:
   fields: {{ toJson $listed | b64enc }}
-{{- end }}
-
-{{- /* A release may get this chart before it gets a new image. Its users are then set as chart 1.3 did. */}}
-{{- define "usersOfImage1.3" -}}
-if ! ringraft help user apply >/dev/null 2>&1; then
-{{- range $user := .Values.users }}
-  ringraft user set {{ include "shellWord" $user.name }} --create
-  {{- range $flag := list "may" "reads" "writes" }}{{ with get $user $flag }} --{{ $flag }} {{ include "shellWord" . }}{{ end }}{{ end }}
-{{- end }}
-  exit
-fi
 {{- end }}
