@@ -107,14 +107,21 @@ func FlushesIn(index uint64, command []byte) (flushes []raftfsm.Flush) {
 	return flushes
 }
 
+// flusher is an operation that flushes databases.
+type flusher interface {
+	Flushed() (databases uint16, keyByKey bool)
+	FlushedHigh() int
+}
+
+var _, _ flusher = op.Flush{}, op.NoteFlush{}
+
 func flushOf(o op.Op) (f raftfsm.Flush, ok bool) {
-	switch o := o.(type) {
-	case op.Flush:
-		return raftfsm.Flush{Databases: o.Databases, HighDatabase: o.HighDatabase}, true
-	case op.NoteFlush:
-		return raftfsm.Flush{Databases: o.Databases, HighDatabase: o.HighDatabase, KeyByKey: true}, true
+	flush, ok := o.(flusher)
+	if ok {
+		f.Databases, f.KeyByKey = flush.Flushed()
+		f.HighDatabase = flush.FlushedHigh()
 	}
-	return f, false
+	return f, ok
 }
 
 func databasesOf(f raftfsm.Flush) database.Set {
