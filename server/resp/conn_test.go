@@ -19,6 +19,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/roster"
 	"github.com/ringraft/ringraft/server/resp/script"
+	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/readbatch"
 )
 
@@ -54,6 +55,8 @@ type standIn struct {
 	served atomic.Int64
 }
 
+var _ caller.Host = (*standIn)(nil)
+
 func (n *standIn) Answer(_ op.Request, reply op.Replier) {
 	n.served.Add(1)
 	reply.Reply(op.Result{Found: true, Value: n.value})
@@ -88,6 +91,12 @@ func (n *standIn) Connection(string) uint64            { return 0 }
 func (n *standIn) CountForwarded(int)                  {}
 
 func (n *standIn) TellPromptly(context.Context, string, []byte) ([]byte, error) { return nil, nil }
+
+func (n *standIn) WallTime() time.Time { return time.Now() }
+
+func (n *standIn) WhileLeading(ctx context.Context, _ string, _ uint64, until time.Time) (context.Context, context.CancelFunc) {
+	return context.WithDeadline(ctx, until)
+}
 
 func (n *standIn) Bundle(string, uint64, op.Request, op.Replier) bool { return false }
 
