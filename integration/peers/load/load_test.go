@@ -35,10 +35,10 @@ func TestLoadIsAClosedLoop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &slow{latency: 10 * time.Millisecond}
-		l := load{op: "set", clients: 3, keys: 10, duration: time.Second, warmup: 100 * time.Millisecond}
+		l := load{op: "set", clients: 3, keys: 10, duration: 1005 * time.Millisecond, warmup: 95 * time.Millisecond}
 		r, err := l.run(t.Context(), s)
-		if err != nil || r.OK != 300 || r.OpsPerS != 300 || math.Round(r.P50) != 10 || math.Round(r.P99) != 10 || s.sets.Load() != 330 {
-			t.Errorf("%+v, %v, %d requests; want 300 of 10 ms, and 30 before", r, err, s.sets.Load())
+		if err != nil || r.OK != 300 || r.OpsPerS != 298.507 || math.Round(r.P50) != 10 || math.Round(r.P99) != 10 || s.sets.Load() != 333 {
+			t.Errorf("%+v, %v, %d requests; want 300 of 10 ms, 30 before, and 3 that end too late", r, err, s.sets.Load())
 		}
 	})
 }
@@ -47,8 +47,8 @@ func TestLoadPutsKeysBeforeItReads(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &slow{latency: time.Millisecond}
-		l := load{op: "get", clients: 2, keys: 1000, duration: time.Second}
-		if r, err := l.run(t.Context(), s); err != nil || s.sets.Load() != 1000 || r.OK != s.gets.Load() {
+		l := load{op: "get", clients: 2, keys: 1000, duration: time.Second + time.Microsecond}
+		if r, err := l.run(t.Context(), s); err != nil || s.sets.Load() != 1000 || r.OK != s.gets.Load()-2 { // the last two end too late
 			t.Errorf("%+v, %v; %d keys put, %d read", r, err, s.sets.Load(), s.gets.Load())
 		}
 	})
