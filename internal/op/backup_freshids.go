@@ -45,7 +45,7 @@ func CountsIDs(value []byte) bool {
 // SkipIDs makes the next ids of the stream or queue at key new, see [collection.Call.SkipIDs].
 func SkipIDs(s State, key []byte, now int64, floor uint64) {
 	rec, _ := s.Peek(key)
-	t, ok := openTree(rec, &pages{lookup: s.Peek, slot: hashOf(s).SlotOf(key)})
+	t, ok := openTree(rec, &pages{lookup: s.Peek, slot: s.SlotHash().SlotOf(key)})
 	if !ok {
 		return
 	}

@@ -30,12 +30,12 @@ func listHeads(list [][]byte) int { return 1 + 5*(1+len(list)) }
 // maxElements is how many elements a read answers with, at most. Each takes up to 100 bytes of memory while the answer is made.
 const maxElements = 1 << 20
 
-func answerOf(a collection.Answer, version uint64, v recordReader) Result {
+func answerOf(a collection.Answer, version uint64, v Reader) Result {
 	return answerWithin(MaxPayload, a, version, v)
 }
 
 // answerWithin encodes an answer, unless it has more than limit bytes.
-func answerWithin(limit int, a collection.Answer, version uint64, v recordReader) Result {
+func answerWithin(limit int, a collection.Answer, version uint64, v Reader) Result {
 	size := bytesOf(a.List) + len(a.Value)
 	if large, ok := a.Err.(interface{ Size() int }); ok { // the command has only counted the bytes
 		size, limit = large.Size(), MaxPayload
@@ -64,7 +64,7 @@ func answerWithin(limit int, a collection.Answer, version uint64, v recordReader
 		}
 	}
 	size = res.Payload()
-	if size > limit && switchesOf(v).Corrected { // with the heads
+	if size > limit && v.Switches().Corrected { // with the heads
 		return Fail(errAsksTooMuch(size, limit))
 	}
 	return res

@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"github.com/ringraft/ringraft/internal/data/collection"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
@@ -26,19 +25,9 @@ const (
 	prefetchedPairs    = 4096 // a smaller tree stays in its caches anyway
 )
 
-// batchState is a State that can apply batches.
-type batchState interface {
-	State
-	RootReader
-	PageReader
-	PageWriter
-	Workspace() *Workspace
-	ability.Batches
-}
-
 // elementBatch is a batch that is not stored yet.
 type elementBatch struct {
-	state     batchState
+	state     PageStore
 	workspace *Workspace
 	key       []byte
 	before    uint64 // the slot's last version before the batch
@@ -78,14 +67,14 @@ func applyBatch(s State, ops []Op, results []Result, answerBytes int) []Result {
 // openBatch returns an empty batch if the first two operations are for the same existing collection.
 func openBatch(s State, ops []Op) (b elementBatch, ok bool) {
 	key, shared := sharedKey(ops)
-	if !shared || !switchesOf(s).Compact || hasQuota(s, key) {
+	if !shared || !s.Switches().Compact || hasQuota(s, key) {
 		return b, false
 	}
-	state, ok := s.(batchState)
+	state, ok := s.(PageStore)
 	if !ok {
 		return b, false
 	}
-	w, slot := workspaceOf(s), hashOf(s).SlotOf(key)
+	w, slot := workspaceOf(s), s.SlotHash().SlotOf(key)
 	root, found := state.ReadRoot(slot, key, &w.root)
 	if !found || !root.isCollection() || len(root.Value) < treeHead || len(root.Value) > batchRootBytes {
 		return b, false

@@ -18,7 +18,7 @@ type EarlierState struct {
 // Difference compares the collection at key with an earlier state. ok is false unless both are collections of one type. wallOffset is the
 // wall time less the group time.
 func (e EarlierState) Difference(v View, key []byte, wallOffset int64) (d collection.Difference, ok bool) {
-	slot := hashOf(v).SlotOf(key)
+	slot := v.SlotHash().SlotOf(key)
 	rec, _ := v.Lookup(key)
 	after, exists := openTree(rec, &pages{slot: slot, lookup: v.Lookup})
 	before, existed := openTree(Record{Value: e.Root, Tree: true}, &pages{slot: slot, lookup: e.over(v)})

@@ -40,7 +40,7 @@ func FirstFieldDeadline(v View, key []byte, root Record) int64 {
 	if !root.isCollection() || len(root.Value) < treeHead || collection.Type(root.Value[0]) != collection.Hash {
 		return 0
 	}
-	t, _ := openTree(root, &pages{lookup: v.Lookup, slot: hashOf(v).SlotOf(key)})
+	t, _ := openTree(root, &pages{lookup: v.Lookup, slot: v.SlotHash().SlotOf(key)})
 	call := collection.Call{Tree: t.Tree}
 	return call.NextEnd()
 }

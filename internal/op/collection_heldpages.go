@@ -10,7 +10,7 @@ import (
 // heldPages has copies of the pages that an [elementBatch] has changed. It also remembers where the state has the pages that the batch has
 // read. They stay there until save.
 type heldPages struct {
-	state   batchState
+	state   PageStore
 	stored  pages
 	table   pageTable
 	changed []int32 // positions in the table, in the order of their first changes
@@ -36,7 +36,7 @@ const (
 	savedTogether = 16
 )
 
-func (h *heldPages) open(state batchState, slot uint16, id uint64) {
+func (h *heldPages) open(state PageStore, slot uint16, id uint64) {
 	h.state = state
 	h.stored.reader = state
 	h.stored.slot = slot

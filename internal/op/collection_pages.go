@@ -9,24 +9,6 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
-// PageReader is a [View] or [State] with a faster Lookup for the pages of collections.
-type PageReader interface {
-	// ReadPage returns the value at the key of a page, or nil. It is valid until the next change.
-	ReadPage(slot uint16, key []byte) []byte
-}
-
-// PageWriter is a [State] with a faster Store for pages. Both of them copy the value.
-type PageWriter interface {
-	// StorePage is Store of a protected record, for which there is room.
-	StorePage(slot uint16, key, page []byte)
-}
-
-// RootReader is a [State] with a faster Lookup for the root of a collection.
-type RootReader interface {
-	// ReadRoot is Lookup, but the value may be a copy in buffer, which it grows as needed.
-	ReadRoot(slot uint16, key []byte, buffer *[]byte) (rec Record, found bool)
-}
-
 // pages are those of one collection. Changes are kept here until they are saved: a command can change a page many times, and can
 // still fail in the end.
 type pages struct {
@@ -51,7 +33,7 @@ type pageDraft struct {
 const fewDrafts = 16
 
 // readFrom lets v supply the stored pages.
-func (p *pages) readFrom(v recordReader) {
+func (p *pages) readFrom(v Reader) {
 	switch v := v.(type) {
 	case PageReader:
 		p.reader = v
@@ -125,7 +107,7 @@ func (p *pages) save(s State) {
 
 // store writes one page, or removes it if it is nil.
 func (p *pages) store(s State, number uint64, page []byte) {
-	switch w, fast := s.(PageWriter); {
+	switch w, fast := s.(PageStore); {
 	case page == nil:
 		s.Remove(p.key(number))
 	case fast:

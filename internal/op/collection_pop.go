@@ -96,7 +96,7 @@ func (o Pop) Apply(s State) Result {
 	}
 	d := delivery{due: s.Now() + DeliveryTime, ends: ends, back: o.back(answer)}
 	_ = s.Surely(0, func() { // it cannot fail without growth: the elements have had their room before
-		_, _, _ = s.Store(hashOf(s).DeliveryKey(o.Key, o.Delivery), Record{Value: d.encode(), Protected: true})
+		_, _, _ = s.Store(s.SlotHash().DeliveryKey(o.Key, o.Delivery), Record{Value: d.encode(), Protected: true})
 	})
 	return res
 }
@@ -186,14 +186,14 @@ func (o Requeue) AppendTo(b []byte) []byte { return appendBytes(appendBytes(b, o
 func (r *reader) requeue() Op              { return Requeue{Key: r.bytes("key"), Delivery: r.bytes("delivery")} }
 
 func (o Requeue) Apply(s State) Result {
-	at := hashOf(s).DeliveryKey(o.Key, o.Delivery)
+	at := s.SlotHash().DeliveryKey(o.Key, o.Delivery)
 	rec, found := s.Lookup(at)
 	if !found {
 		return Result{}
 	}
 	res := Result{Found: true}
 	d, ok := decodeDelivery(rec.Value)
-	ok = ok && (len(d.back.Args) <= readArguments || s.Corrected())
+	ok = ok && (len(d.back.Args) <= readArguments || s.Switches().Corrected)
 	if ok && (d.ends == 0 || d.ends > s.Now()) {
 		_, stands := s.Peek(o.Key)
 		back := d.back.Apply(s)

@@ -44,7 +44,7 @@ func (r *reader) question() *Question {
 }
 
 // has reports whether the answer is as wanted. A key of another type has none.
-func (q *Question) has(v recordReader, key, want []byte) bool {
+func (q *Question) has(v Reader, key, want []byte) bool {
 	res := Elements{Key: key, Name: q.Name, Args: q.Args}.read(v)
 	a, err := res.Elements()
 	if err != nil || a.Shape != collection.Number && !a.Found {

@@ -96,7 +96,7 @@ func (r *reader) patch() Patch {
 
 // inspect checks that all patches fit, and changes nothing. It returns where the pages belong, and by how many bytes the records grow.
 func (o *Rewrite) inspect(s State) (at pages, grow int64, ok bool) {
-	at.slot = hashOf(s).SlotOf(o.Key)
+	at.slot = s.SlotHash().SlotOf(o.Key)
 	old, found := s.Peek(o.Key)
 	if found && old.Protected {
 		grow -= s.Cost(len(o.Key), len(old.Value))
@@ -141,7 +141,7 @@ func (o Rewrite) shrinks(v View) bool {
 	if !found || !old.Tree || old.Version != o.Base || len(old.Value) < treeHead {
 		return false
 	}
-	at := pages{slot: hashOf(v).SlotOf(o.Key), id: binary.BigEndian.Uint64(old.Value[1:])}
+	at := pages{slot: v.SlotHash().SlotOf(o.Key), id: binary.BigEndian.Uint64(old.Value[1:])}
 	growth := o.Root.size() - len(old.Value)
 	for i := range o.Pages {
 		page, _ := v.Lookup(at.key(o.Pages[i].Number))

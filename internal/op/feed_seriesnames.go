@@ -14,15 +14,9 @@ func AttachSeriesNames(slot uint16, lines []byte) Attach {
 	return Attach{Key: AttachedKey(slot, NamesKind, []byte(seriesNames)), Value: lines}
 }
 
-// eventNamer is a [State] with a feed.
-type eventNamer interface {
-	// NameChange sets the names for the next change of key, or none. namesKey is the key of their event.
-	NameChange(namesKey, key, names []byte)
-}
-
 // namedSeries passes the names of a series to its state.
 type namedSeries struct {
-	state eventNamer
+	state Group
 	list  Attach
 }
 
@@ -36,7 +30,7 @@ func (o Series) hasNames() bool {
 
 // namesIn returns nil unless the series begins with names.
 func (o Series) namesIn(s State) *namedSeries {
-	state, hasFeed := s.(eventNamer)
+	state, hasFeed := s.(Group)
 	if !hasFeed || !o.hasNames() {
 		return nil
 	}
@@ -51,7 +45,7 @@ func (n *namedSeries) runNext(s State, o Op) Result {
 	names, rest, _ := bytes.Cut(n.list.Value, []byte("\n"))
 	n.list.Value = rest
 	if keyed, ok := o.(Keyful); ok && keyed.NumSlots() == 1 {
-		n.state.NameChange(n.list.Key, hashOf(s).KeyAt(keyed, 0), names)
+		n.state.NameChange(n.list.Key, s.SlotHash().KeyAt(keyed, 0), names)
 	}
 	res := runAlone(s, o)
 	n.state.NameChange(nil, nil, nil)

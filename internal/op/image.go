@@ -23,8 +23,8 @@ type image struct {
 }
 
 // ImageOf returns the encoded image of the record at key, for a [Replace].
-func ImageOf(v View, key []byte, rec Record) []byte {
-	im := readImage(v, key, load(v, rec))
+func ImageOf(v Reader, key []byte, rec Record) []byte {
+	im := readImage(v, key, v.Load(rec))
 	return im.encode(key)
 }
 
@@ -38,10 +38,10 @@ func (im *image) encode(key []byte) []byte {
 }
 
 // readImage refers to the memory of v.
-func readImage(v View, key []byte, rec Record) image {
+func readImage(v Reader, key []byte, rec Record) image {
 	im := image{root: rec}
 	if !rec.isCollection() {
-		media, _ := v.Lookup(hashOf(v).MediaKey(key))
+		media, _ := v.Lookup(v.SlotHash().MediaKey(key))
 		im.media = media.Value
 	}
 	if rec.HasPages() {
@@ -50,8 +50,8 @@ func readImage(v View, key []byte, rec Record) image {
 	return im
 }
 
-func readPages(v View, key []byte, root Record) (all []pageDraft) {
-	stored := &pages{slot: hashOf(v).SlotOf(key)}
+func readPages(v Reader, key []byte, root Record) (all []pageDraft) {
+	stored := &pages{slot: v.SlotHash().SlotOf(key)}
 	stored.id, _ = PagedID(root.Value)
 	stored.readFrom(v)
 	add := func(number uint64, page []byte) {
@@ -166,7 +166,7 @@ func lastStreamID(v View, key []byte, rec Record) [2]uint64 {
 	if !isStream(rec) {
 		return [2]uint64{}
 	}
-	stored := &pages{slot: hashOf(v).SlotOf(key)}
+	stored := &pages{slot: v.SlotHash().SlotOf(key)}
 	stored.readFrom(v)
 	t, _ := openTree(rec, stored)
 	call := collection.Call{Tree: t.Tree, Type: t.kind}
@@ -205,7 +205,7 @@ func (m pageMap) RemovePage(number uint64)           { delete(m, number) }
 // store writes all records. The caller has asked for room. Pages get the next version of the slot as their id.
 func (im *image) store(s State, key []byte) {
 	root := im.root
-	at := pages{slot: hashOf(s).SlotOf(key), drafts: im.pages}
+	at := pages{slot: s.SlotHash().SlotOf(key), drafts: im.pages}
 	if root.Tree {
 		at.id = s.LastVersion(at.slot) + 1
 		at.save(s)
@@ -215,8 +215,8 @@ func (im *image) store(s State, key []byte) {
 	_, _, _ = s.Store(key, root)
 	s.Raise(at.slot, at.id) // in a rehearsal, Store takes no version
 	if len(im.media) == 0 {
-		s.Remove(hashOf(s).MediaKey(key))
+		s.Remove(s.SlotHash().MediaKey(key))
 		return
 	}
-	_, _, _ = s.Store(hashOf(s).MediaKey(key), Record{Value: im.media, Deadline: root.Deadline, Sticky: root.Protected})
+	_, _, _ = s.Store(s.SlotHash().MediaKey(key), Record{Value: im.media, Deadline: root.Deadline, Sticky: root.Protected})
 }

@@ -50,7 +50,7 @@ func (o Upload) Apply(s State) Result {
 	if err := o.Check(Limits{}); err != nil {
 		return Fail(err) // a log must not hold it
 	}
-	at := hashOf(s).uploadKey(o.Key, o.Number)
+	at := s.SlotHash().uploadKey(o.Key, o.Number)
 	if len(o.Piece) == 0 {
 		s.Remove(at)
 		return Result{}
@@ -66,7 +66,7 @@ func (h Hash) uploadKey(key []byte, number uint64) []byte {
 
 func uploadedBytes(s State, key []byte, pieces uint64) (size int) {
 	for number := range pieces {
-		rec, _ := s.Peek(hashOf(s).uploadKey(key, number))
+		rec, _ := s.Peek(s.SlotHash().uploadKey(key, number))
 		size += len(rec.Value)
 	}
 	return size
@@ -76,7 +76,7 @@ func uploadedBytes(s State, key []byte, pieces uint64) (size int) {
 func takeUploads(s State, key []byte, pieces uint64) []byte {
 	joined := make([]byte, 0, uploadedBytes(s, key, pieces))
 	for number := range pieces {
-		at := hashOf(s).uploadKey(key, number)
+		at := s.SlotHash().uploadKey(key, number)
 		rec, _ := s.Peek(at)
 		joined = append(joined, rec.Value...)
 		s.Remove(at)

@@ -33,13 +33,13 @@ func (o InspectHead) AppendTo(b []byte) []byte { return appendInt(appendBytes(b,
 func (r *reader) inspectHead() Op { return InspectHead{Key: r.bytes("key"), Most: r.int("most")} }
 
 func (o InspectHead) Read(v View) Result {
-	rec, found := headOf(v, o.Key)
+	rec, found := v.Peek(o.Key)
 	length := rec.flatLength()
 	if int64(length) > max(o.Most, HeadBytes) {
 		rec = rec.Head()
 	}
-	res := inspected(load(v, rec), found, v.Now())
-	if !found && asReader(v).HasLease(o.Key) {
+	res := inspected(v.Load(rec), found, v.Now())
+	if !found && v.HasLease(o.Key) {
 		res.Number = InspectedLease
 	}
 	res.Next = binary.BigEndian.AppendUint64(res.Next, uint64(length))

@@ -15,7 +15,7 @@ func (r *reader) mstat() Op              { return MStat{Keys: r.keys()} }
 func (o MStat) Read(v View) Result {
 	res := Result{Items: make([]Item, len(o.Keys))}
 	for i, key := range o.Keys {
-		rec, found := headOf(v, key)
+		rec, found := v.Peek(key)
 		res.Items[i] = Item{Key: key, Found: found, Version: rec.Version, TTL: untilDeadline(rec.OwnDeadline(), v.Now())}
 		if rec.isCollection() {
 			res.Items[i].Value = typeByte(rec)

@@ -20,7 +20,7 @@ func (o MGet) Read(v View) Result {
 	var unloaded []headOfItem
 	size := 0
 	for i, key := range o.Keys {
-		head, found := headOf(v, key)
+		head, found := v.Peek(key)
 		if head.isCollection() { // it has no value
 			head, found = Record{}, false
 		}

@@ -37,12 +37,6 @@ type Scan struct {
 	Sizes bool
 }
 
-// ScanGuide is a [View] that knows which slots a scan need not read.
-type ScanGuide interface {
-	// EmptySlots returns a function that reports slots without any record for a scan, or nil.
-	EmptySlots(o *Scan) func(slot uint16) bool
-}
-
 // named returns the kind of records that are asked for by their names, ValueKind if it is none.
 func (o Scan) named() RecordKind {
 	switch {
@@ -170,7 +164,7 @@ func (o Scan) Read(v View) Result {
 	var res Result
 	size, look, named, outboxes := 0, pageLook, o.named(), map[string]bool{}
 	var empty func(slot uint16) bool
-	if guide, ok := v.(ScanGuide); ok {
+	if guide, ok := v.(GroupView); ok {
 		empty = guide.EmptySlots(&o)
 	}
 	for ; slot <= o.Last; slot, after = slot+1, nil {

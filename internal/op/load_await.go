@@ -25,8 +25,8 @@ func (r *reader) awaitLoads() Op              { return AwaitLoads{Loads: r.loads
 func (o AwaitLoads) Read(v View) Result {
 	for _, l := range o.Loads {
 		lease := leaseOf(v, l.Key)
-		if lease.token != 0 && l.isNeeded(headOf(v, l.Key)) {
-			return Result{Unmet: true, Next: hashOf(v).LeaseKey(l.Key), TTL: untilDeadline(lease.deadline, v.Now())}
+		if lease.token != 0 && l.isNeeded(v.Peek(l.Key)) {
+			return Result{Unmet: true, Next: v.SlotHash().LeaseKey(l.Key), TTL: untilDeadline(lease.deadline, v.Now())}
 		}
 	}
 	return MGet{Keys: keysOfLoads(o.Loads)}.Read(v)

@@ -32,7 +32,7 @@ func (r *reader) claimLoads() Op {
 func (o ClaimLoads) look(v View) (res Result, free []int) {
 	res.Items = make([]Item, len(o.Loads))
 	for i, l := range o.Loads {
-		rec, found := headOf(v, l.Key)
+		rec, found := v.Peek(l.Key)
 		lease := leaseOf(v, l.Key)
 		switch {
 		case rec.isCollection():
@@ -73,9 +73,9 @@ func (o ClaimLoads) grant(s State, key []byte) (token uint64, err *Error) {
 	if leaseOf(s, key).token != 0 {
 		return 0, nil
 	}
-	token = s.LastVersion(hashOf(s).SlotOf(key)) + 1
+	token = s.LastVersion(s.SlotHash().SlotOf(key)) + 1
 	rec := Record{Value: encodeLease(o.Owner, token, key), Deadline: s.Now() + o.TTL, Protected: true, Rationed: true}
-	_, _, err = s.Store(hashOf(s).LeaseKey(key), rec)
+	_, _, err = s.Store(s.SlotHash().LeaseKey(key), rec)
 	return token, err
 }
 
@@ -116,9 +116,9 @@ func (o RenewLoads) Apply(s State) Result {
 		}
 		items[i].Version = lease.token
 		if o.TTL == 0 {
-			s.Remove(hashOf(s).LeaseKey(key))
+			s.Remove(s.SlotHash().LeaseKey(key))
 		} else {
-			s.Amend(hashOf(s).LeaseKey(key), s.Now()+o.TTL, true)
+			s.Amend(s.SlotHash().LeaseKey(key), s.Now()+o.TTL, true)
 		}
 	}
 	return Result{Items: items}

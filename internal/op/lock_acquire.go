@@ -64,7 +64,7 @@ func (o Acquire) Apply(s State) Result {
 	if err := o.Check(Limits{}); err != nil { // a log must not hold it
 		return Fail(err)
 	}
-	key := hashOf(s).lockKey(o.Name)
+	key := s.SlotHash().lockKey(o.Name)
 	l, res, free := o.look(s, key)
 	if res.Err != nil || !free && !o.Wait {
 		return res
@@ -110,7 +110,7 @@ func (o Acquire) look(v View, key []byte) (l lock, res Result, free bool) {
 func (o Acquire) MayIdle() bool { return !o.Wait }
 
 func (o Acquire) Idle(v View) (Result, bool) {
-	_, res, free := o.look(v, hashOf(v).lockKey(o.Name))
+	_, res, free := o.look(v, v.SlotHash().lockKey(o.Name))
 	return res, !free
 }
 
@@ -162,7 +162,7 @@ func (o Renew) Apply(s State) Result {
 	if err := o.Check(Limits{}); err != nil {
 		return Fail(err)
 	}
-	key := hashOf(s).lockKey(o.Name)
+	key := s.SlotHash().lockKey(o.Name)
 	l := readLock(s, key)
 	l.judge(graceOf(s))
 	i := l.find(o.Token)
@@ -217,7 +217,7 @@ func (r *reader) release() Op {
 }
 
 func (o Release) Apply(s State) Result {
-	key := hashOf(s).lockKey(o.Name)
+	key := s.SlotHash().lockKey(o.Name)
 	l := readLock(s, key)
 	i := l.find(o.Token)
 	if i < 0 {

@@ -99,8 +99,8 @@ func (r *reader) fenced() Op {
 }
 
 func (o Fenced) Apply(s State) Result {
-	now, lock := s.Now(), hashOf(s).SlotOf(o.Name)
-	for _, slot := range hashOf(s).SlotsOf(o.inner()) {
+	now, lock := s.Now(), s.SlotHash().SlotOf(o.Name)
+	for _, slot := range s.SlotHash().SlotsOf(o.inner()) {
 		if slot == lock {
 			if res := (Held{o.Name, o.Token}).Read(s); res.Err != nil {
 				return res
@@ -114,7 +114,7 @@ func (o Fenced) Apply(s State) Result {
 			return Result{Number: now, Err: &Error{Kind: KindNotAdmitted, Field: "since", Message: "make sure that the token holds the lock, and try again"}}
 		}
 	}
-	for _, key := range o.guards(hashOf(s)) {
+	for _, key := range o.guards(s.SlotHash()) {
 		if err := admit(s, key, o.Token); err != nil {
 			return Fail(err)
 		}

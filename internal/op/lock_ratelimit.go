@@ -52,7 +52,7 @@ func (r *reader) takeUnits() Op {
 func (o Take) look(v View) (full int64, res Result) {
 	now := v.Now() * 1000
 	full = now
-	if rec, found := v.Lookup(o.keyAt(hashOf(v), 0)); found && len(rec.Value) == 8 {
+	if rec, found := v.Lookup(o.keyAt(v.SlotHash(), 0)); found && len(rec.Value) == 8 {
 		full = max(now, int64(binary.BigEndian.Uint64(rec.Value)))
 	}
 	latest, next := now+o.Interval*o.Burst, full+o.Interval*o.Units
@@ -71,7 +71,7 @@ func (o Take) Apply(s State) Result {
 		return res
 	}
 	rec := Record{Value: words(uint64(full)), Deadline: cmp.Or((full+999)/1000, 1), Protected: true}
-	return store(s, o.keyAt(hashOf(s), 0), rec, res)
+	return store(s, o.keyAt(s.SlotHash(), 0), rec, res)
 }
 
 func (o Take) MayIdle() bool { return true }

@@ -37,7 +37,7 @@ func (r *reader) place() Op {
 }
 
 func (o Place) Read(v View) Result {
-	l, g := readLock(v, hashOf(v).lockKey(o.Name)), graceOf(v)
+	l, g := readLock(v, v.SlotHash().lockKey(o.Name)), graceOf(v)
 	i := l.find(o.Token)
 	if i < 0 || l.places[i].ended(g) {
 		return Result{}
@@ -82,7 +82,7 @@ func (r *reader) held() Op              { return Held{Name: r.bytes("name"), Tok
 func (o Held) keyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
 
 func (o Held) Read(v View) Result {
-	l := readLock(v, hashOf(v).lockKey(o.Name))
+	l := readLock(v, v.SlotHash().lockKey(o.Name))
 	if i := l.find(o.Token); i < 0 || !l.places[i].holds || l.places[i].ended(graceOf(v)) {
 		return Fail(fenced(o.Name))
 	}
@@ -115,7 +115,7 @@ func (r *reader) holder() Op {
 }
 
 func (o Holder) Read(v View) Result {
-	l, g := readLock(v, hashOf(v).lockKey(o.Name)), graceOf(v)
+	l, g := readLock(v, v.SlotHash().lockKey(o.Name)), graceOf(v)
 	for _, p := range l.places {
 		if p.holds && !p.ended(g) {
 			return Result{Found: true, Version: p.token, Value: p.owner, TTL: untilDeadline(p.deadline, g.now)}
@@ -151,7 +151,7 @@ func (r *reader) showLock() Op              { return ShowLock{Name: r.bytes("nam
 func (o ShowLock) keyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
 
 func (o ShowLock) Read(v View) Result {
-	l, g := readLock(v, hashOf(v).lockKey(o.Name)), graceOf(v)
+	l, g := readLock(v, v.SlotHash().lockKey(o.Name)), graceOf(v)
 	var res Result
 	for _, p := range l.places {
 		if p.ended(g) {

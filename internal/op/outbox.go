@@ -105,7 +105,7 @@ func (r *reader) emit() Op {
 }
 
 func (o Emit) grows(s State) (int64, bool) {
-	part := outboxKey(hashOf(s).SlotOf(o.Key), o.Outbox)
+	part := outboxKey(s.SlotHash().SlotOf(o.Key), o.Outbox)
 	p := o.part(s, part)
 	_, grow := o.cost(s, part, &p)
 	return grow, true
@@ -117,7 +117,7 @@ func (o Emit) part(s State, key []byte) outboxPart {
 	rec, _ := s.Peek(key)
 	p := readPart(rec)
 	// The slot has given out more versions than it ever had events, so no number comes twice.
-	switch fresh := s.LastVersion(hashOf(s).SlotOf(o.Key)) + 1; {
+	switch fresh := s.LastVersion(s.SlotHash().SlotOf(o.Key)) + 1; {
 	case p.first == 0:
 		p.first, p.next = fresh, fresh
 	case p.next <= floor:
@@ -134,7 +134,7 @@ func (o Emit) cost(s State, part []byte, p *outboxPart) (size int, grow int64) {
 
 // deadline returns when the next event of a part expires, or 0. It is never before the previous one.
 func (o Emit) deadline(s State, slot uint16, p outboxPart) int64 {
-	if !switchesOf(s).SafeDefaults {
+	if !s.Switches().SafeDefaults {
 		return max(p.until, s.Now()+o.Keep)
 	}
 	if o.Keep == DefaultKeep || p.until == 0 && firstEvent(s, slot, o.Outbox, p, 0) < p.next {
@@ -144,7 +144,7 @@ func (o Emit) deadline(s State, slot uint16, p outboxPart) int64 {
 }
 
 func (o Emit) Apply(s State) Result {
-	slot := hashOf(s).SlotOf(o.Key)
+	slot := s.SlotHash().SlotOf(o.Key)
 	part := outboxKey(slot, o.Outbox)
 	p := o.part(s, part)
 	size, grow := o.cost(s, part, &p)

@@ -145,10 +145,10 @@ func (p *eventPage) add(slot uint16, after uint64) (last uint64) {
 	}
 	first := firstEvent(p.view, slot, p.Outbox, part, read.next)
 	var events []byte
-	wallOffset := clockOf(p.view).WallOffset
+	wallOffset := p.view.Clock().WallOffset
 	n := 0
 	for number := first; number < part.next && n < most && p.bytes < eventBytes; number++ {
-		rec, found := headOf(p.view, eventKey(slot, p.Outbox, number))
+		rec, found := p.view.Peek(eventKey(slot, p.Outbox, number))
 		if !found { // a gap in the numbers ends the page
 			break
 		}
@@ -174,9 +174,9 @@ func (p *eventPage) add(slot uint16, after uint64) (last uint64) {
 
 // firstEvent returns the number of the first event from one number on that there still is, or that of the next one. The oldest ones go
 // first.
-func firstEvent(v View, slot uint16, outbox []byte, part outboxPart, from uint64) uint64 {
+func firstEvent(v Reader, slot uint16, outbox []byte, part outboxPart, from uint64) uint64 {
 	exists := func(number uint64) bool {
-		_, found := headOf(v, eventKey(slot, outbox, number))
+		_, found := v.Peek(eventKey(slot, outbox, number))
 		return found
 	}
 	for first, end := range part.runs(from) {

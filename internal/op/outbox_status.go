@@ -136,8 +136,8 @@ func (o ShowOutbox) Read(v View) (res Result) {
 }
 
 // ageOf returns how old an event is, in ms, 0 if there is none with that number.
-func ageOf(v View, slot uint16, outbox []byte, number uint64) int64 {
-	rec, found := headOf(v, eventKey(slot, outbox, number))
+func ageOf(v Reader, slot uint16, outbox []byte, number uint64) int64 {
+	rec, found := v.Peek(eventKey(slot, outbox, number))
 	if !found {
 		return 0
 	}

@@ -1,10 +1,6 @@
 package op
 
-import (
-	"cmp"
-
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
-)
+import "cmp"
 
 // eventReader is how far a group of consumers has come in a part of an outbox.
 type eventReader struct {
@@ -17,7 +13,7 @@ type eventReader struct {
 // readerSize is the length of its encoding.
 const readerSize = 4 * 8
 
-func readerOf(v View, slot uint16, outbox, group []byte) (r eventReader) {
+func readerOf(v Reader, slot uint16, outbox, group []byte) (r eventReader) {
 	if rec, _ := v.Lookup(readerKey(slot, outbox, group)); len(rec.Value) == readerSize {
 		r.next, r.token, r.lease, r.failures = wordAt(rec.Value, 0), wordAt(rec.Value, 1), int64(wordAt(rec.Value, 2)), wordAt(rec.Value, 3)
 	}
@@ -91,7 +87,7 @@ func (o TakeEvents) Apply(s State) Result {
 		}
 		grow += s.Cost(len(key), readerSize)
 	}
-	if state, overdraws := s.(ability.Overdrafts[Overdraft]); overdraws && switchesOf(s).SafeDefaults { // events that fill the group must not stop their consumers
+	if state, overdraws := s.(Group); overdraws && s.Switches().SafeDefaults { // events that fill the group must not stop their consumers
 		outer := state.SetOverdraft(SmallOverdraft)
 		defer state.SetOverdraft(outer)
 	}

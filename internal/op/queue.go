@@ -34,7 +34,7 @@ func (r *reader) awaitJob() Op { return AwaitJob{Name: r.bytes("name"), Wait: r.
 func (o AwaitJob) keyAt(h Hash, _ int) []byte { return h.QueueKey(o.Name) }
 
 func (o AwaitJob) Read(v View) Result {
-	t, _, err := collectionAt(v, hashOf(v).QueueKey(o.Name), collection.Queue, 0)
+	t, _, err := collectionAt(v, v.SlotHash().QueueKey(o.Name), collection.Queue, 0)
 	if err != nil {
 		return Fail(err)
 	}

@@ -10,7 +10,7 @@ func QueueBacklog(v View, k Keyed) (name string, s collection.QueueStatus) {
 	t, _, _ := collectionAt(v, []byte(k.Key), collection.Queue, 0) // only queues have such keys
 	s = collection.ReadStatus(withClock(&collection.Call{Tree: t.Tree}, v).Status())
 	if due, found := collection.NextJob(t.Tree); found && s.Ready == 0 && due <= v.Now() {
-		s.Oldest = due + clockOf(v).WallOffset
+		s.Oldest = due + v.Clock().WallOffset
 	}
 	return k.Key[attachedHead:], s
 }
@@ -23,9 +23,9 @@ type EventBacklog struct {
 }
 
 // OutboxBacklog measures the part of an outbox in a record of [OutboxKind]. whole is the backlog of a group that has not begun to read it.
-func OutboxBacklog(v View, k Keyed) (name string, whole EventBacklog, byGroup map[string]EventBacklog) {
+func OutboxBacklog(v Reader, k Keyed) (name string, whole EventBacklog, byGroup map[string]EventBacklog) {
 	key, part := []byte(k.Key), readPart(k.Record)
-	slot, outbox := hashOf(v).SlotOf(key), key[attachedHead:]
+	slot, outbox := v.SlotHash().SlotOf(key), key[attachedHead:]
 	from := func(next uint64) EventBacklog {
 		first := firstEvent(v, slot, outbox, part, next)
 		stored := part.count(first)

@@ -1,9 +1,6 @@
 package op
 
-import (
-	"github.com/ringraft/ringraft/internal/data/collection"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
-)
+import "github.com/ringraft/ringraft/internal/data/collection"
 
 // Clients must be able to empty a full group. That takes writes which add a little first: XREADGROUP notes what it delivers, and a
 // job's script logs an event. From the feature level Routine on, such writes may exceed the group's limit and its quotas. They are
@@ -75,8 +72,8 @@ func overdraftOfAll(compares []Compare, branches ...[]Op) Overdraft {
 
 // applyOverdrawn is [ApplyWrite] for a write with an overdraft.
 func applyOverdrawn(s State, o Write, overdraft Overdraft) Result {
-	state, overdraws := s.(ability.Overdrafts[Overdraft])
-	if !overdraws || !switchesOf(s).Routine {
+	state, overdraws := s.(Group)
+	if !overdraws || !s.Switches().Routine {
 		return applyWithinQuotas(s, o)
 	}
 	outer := state.SetOverdraft(overdraft)

@@ -148,7 +148,7 @@ func (o OpenSession) Apply(s State) Result {
 	if err := o.Check(Limits{}); err != nil {
 		return Fail(err)
 	}
-	id, err := s.OpenSession(o.TTL, o.Owner)
+	id, err := s.(Group).OpenSession(o.TTL, o.Owner)
 	if err != nil {
 		return Fail(err)
 	}
@@ -166,7 +166,7 @@ type CloseSession struct {
 func (CloseSession) Code() Code             { return CodeCloseSession }
 func (CloseSession) NumSlots() int          { return 1 }
 func (o CloseSession) Slot(int) uint16      { return o.OnSlot }
-func (o CloseSession) Apply(s State) Result { return Result{Found: s.CloseSession(o.Session)} }
+func (o CloseSession) Apply(s State) Result { return Result{Found: s.(Group).CloseSession(o.Session)} }
 
 func (o CloseSession) Check(Limits) *Error {
 	switch {

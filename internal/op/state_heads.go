@@ -1,37 +1,17 @@
 package op
 
-import (
-	"bytes"
-
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
-)
+import "bytes"
 
 // An operation looks a record up in two steps. The head tells its version, deadline, type and length, and costs no memory. Only an
 // operation that uses the value loads it. Lookup takes both steps. See docs/decisions/0124-heads.md.
 
-// headOf returns the head of a record. Its Value may be Compressed, and must not be kept.
-func headOf(v recordReader, key []byte) (Record, bool) {
-	if heads, ok := v.(ability.Heads[Record]); ok {
-		return heads.Peek(key)
-	}
-	return v.Lookup(key)
-}
-
-// load returns a head with its plain value. It must come before the next change.
-func load(v recordReader, head Record) Record {
-	if heads, ok := v.(ability.Heads[Record]); ok {
-		return heads.Load(head)
-	}
-	return head
-}
-
 // loadPart is load for the bytes from a position on and before another. The result keeps no other bytes of a decoded value in memory.
-func loadPart(v recordReader, head Record, from, to int) Record {
+func loadPart(v Reader, head Record, from, to int) Record {
 	if !head.Compressed {
 		head.Value = head.Value[from:to:to]
-		return load(v, head)
+		return v.Load(head)
 	}
-	rec := load(v, head)
+	rec := v.Load(head)
 	if len(rec.Value) > to-from { // a damaged value is empty
 		rec.Value = bytes.Clone(rec.Value[from:to])
 	}
@@ -42,11 +22,11 @@ func loadPart(v recordReader, head Record, from, to int) Record {
 const unreservedAnswer = 64 << 10
 
 // reserveAnswer must be called before a read loads the values of its answer.
-func reserveAnswer(v recordReader, bytes int) *Error {
+func reserveAnswer(v Reader, bytes int) *Error {
 	if bytes <= unreservedAnswer {
 		return nil
 	}
-	reader, counts := v.(ability.Reserver)
+	reader, counts := v.(Reserver)
 	if counts && !reader.Reserve(bytes) {
 		return errNoMemory()
 	}

@@ -98,7 +98,7 @@ func (o Add) apply(s Records) Result {
 	}
 	rec.Value = strconv.AppendInt(nil, sum, 10)
 	if rec.Lock || rec.Sticky && !rec.Protected {
-		rec.Counter = switchesOf(s).SafeEviction
+		rec.Counter = s.Switches().SafeEviction
 	}
 	if o.TTL != 0 {
 		rec.Deadline = afterTTL(o.TTL, s.Now())

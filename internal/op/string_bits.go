@@ -7,7 +7,7 @@ import "github.com/ringraft/ringraft/internal/data/collection"
 
 // onText does a command on the string at Key. It returns the record that is to be there. draft is that of State; without it, somebody
 // only asks whether the string would change.
-func (o Element) onText(v recordReader, verb *collection.Verb, draft func(key, value []byte, from, size int) []byte) (res Result, rec Record, changed bool) {
+func (o Element) onText(v Reader, verb *collection.Verb, draft func(key, value []byte, from, size int) []byte) (res Result, rec Record, changed bool) {
 	rec, found := v.Lookup(o.Key)
 	if rec.IsPagedString() {
 		text := openString(v, o.Key, rec)
@@ -27,7 +27,7 @@ func (o Element) onText(v recordReader, verb *collection.Verb, draft func(key, v
 }
 
 // onPagedText does a command on a string in pages. version is that of its record.
-func (o Element) onPagedText(v recordReader, verb *collection.Verb, text *pagedString, version uint64) Result {
+func (o Element) onPagedText(v Reader, verb *collection.Verb, text *pagedString, version uint64) Result {
 	return answerOf(verb.DoOnParts(text, o.Args), version, v)
 }
 

@@ -41,8 +41,8 @@ func (o GetRange) Within(length int) (from, to int) {
 
 func (o GetRange) Read(v View) Result { return o.read(v) }
 
-func (o GetRange) read(v recordReader) Result {
-	rec, found := headOf(v, o.Key)
+func (o GetRange) read(v Reader) Result {
+	rec, found := v.Peek(o.Key)
 	from, to := o.Within(rec.Length())
 	if rec.IsPagedString() && to-from > MaxValueLimit {
 		return Fail(errLongPart(to - from))

@@ -67,7 +67,7 @@ func rehearse(s *overlay, ops []Op) (results []Result, err *Error) {
 	}
 	size := 0
 	s.ops = ops
-	uses := lastUses{ops: ops, hash: hashOf(s)}
+	uses := lastUses{ops: ops, hash: s.SlotHash()}
 	for i, o := range ops {
 		known := len(s.order)
 		res := run(s, o)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
 	"github.com/ringraft/ringraft/internal/op/media"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
@@ -26,7 +25,8 @@ type Instant struct {
 // Slot has the keys of one slot outside a node: from a backup, from an archive, or built from a file. It is as much of an op.State as
 // commands on collections use.
 type Slot struct {
-	op.State // nil
+	op.Detached
+	unsupported
 
 	Keys [][]byte // of clients, unexpired and in the scope
 
@@ -157,12 +157,10 @@ func (s *Slot) bytes() (sum int64) {
 	return sum
 }
 
-// The rest are the methods of op.State, and its abilities.
+// unsupported has the methods of op.State that no operation on a slot calls.
+type unsupported struct{ op.State }
 
-var (
-	_ ability.Reader[op.Hash, op.GroupClock, op.Workspace] = (*Slot)(nil)
-	_ ability.Writer                                       = (*Slot)(nil)
-)
+// The rest are the methods of op.State.
 
 func (s *Slot) SlotHash() op.Hash                 { return s.at.Hash }
 func (s *Slot) Now() int64                        { return s.at.Time }
@@ -177,17 +175,6 @@ func (s *Slot) Room(int64, op.Ration) *op.Error   { return nil }
 func (s *Slot) Switches() compat.Switches {
 	return compat.Switches{Corrected: true, LikeRedis: true, DensePages: true, Routine: true, Compact: true, LongRecords: true}
 }
-
-func (s *Slot) Corrected() bool { return s.Switches().Corrected }
-
-// A Slot has no workspace, no sums of pages and no limit.
-
-func (s *Slot) Workspace() *op.Workspace       { return nil }
-func (s *Slot) PageBytes(uint16, uint64) int64 { return 0 }
-func (s *Slot) HasLease([]byte) bool           { return false }
-func (s *Slot) EvictsAllKeys([]byte) bool      { return false }
-func (s *Slot) AcceptsAnyLock([]byte) bool     { return false }
-func (s *Slot) KeptBytes([]byte) int64         { return 0 }
 
 func (s *Slot) Lookup(key []byte) (op.Record, bool) {
 	if rec := s.records[string(key)]; rec != nil {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
 )
 
 // Start executes an operation as Do does, and passes the result to reply. It does not block. Only
@@ -17,7 +16,7 @@ import (
 // the node's own answer and must not keep its memory. If another node leads, a write goes there
 // in a bundle. Further attempts run on a goroutine.
 //
-// If reply is an ability.Reserver, this node's replica asks it for the memory of a read's answer, but never after the result.
+// If reply is an op.Reserver, this node's replica asks it for the memory of a read's answer, but never after the result.
 func (c *Caller) Start(o op.Op, opts Options, reply op.Replier) {
 	if err := c.forbids(o, &opts); err != nil {
 		reply.Reply(op.Fail(err))
@@ -172,7 +171,7 @@ func (r *firstRead) Reserve(bytes int) bool { return reserveAt(r.reply, bytes) }
 
 // reserveAt asks a receiver for the memory of an answer, if it counts that. reply may be nil.
 func reserveAt(reply op.Replier, bytes int) bool {
-	reader, counts := reply.(ability.Reserver)
+	reader, counts := reply.(op.Reserver)
 	return !counts || reader.Reserve(bytes)
 }
 

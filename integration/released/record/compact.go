@@ -31,16 +31,11 @@ func (c *cluster) fillPartsAndFlushes(name string) {
 	conn.do("FLUSHDB")
 }
 
-// noRecords is the view of a string without a media type.
-type noRecords struct{ op.View }
-
-func (noRecords) Lookup([]byte) (op.Record, bool) { return op.Record{}, false }
-
 // fillUndone writes as an undo does: a small key at once, and a large one in pieces.
 func (c *cluster) fillUndone(ctx context.Context, name string) {
 	small := []byte(name + "undone")
 	large := []byte(name + "uploaded")
-	image := op.ImageOf(noRecords{}, small, op.Record{Value: []byte("as before")})
+	image := op.ImageOf(op.Loose{}, small, op.Record{Value: []byte("as before")})
 	must(direct.Of(c.client).Ask(ctx, op.Replace{Key: small, Image: image}, client.Fresh))
 	must(direct.Of(c.client).Ask(ctx, op.Upload{Key: large, Piece: image}, client.Fresh))
 	must(direct.Of(c.client).Ask(ctx, op.Replace{Key: large, Pieces: 1, Sum: xxhash.Sum64(image)}, client.Fresh))

@@ -138,10 +138,6 @@ func AttachedRecords(s *state.State) (n int64) {
 	return n
 }
 
-type EmptyView struct{ op.View }
-
-func (EmptyView) Lookup([]byte) (op.Record, bool) { return op.Record{}, false }
-
 // StingyReader has memory for so many bytes.
 type StingyReader struct {
 	Most  int

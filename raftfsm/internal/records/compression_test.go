@@ -81,7 +81,7 @@ func TestOnlyALeaderCompresses(t *testing.T) {
 	limits := op.Limits{MaxValue: 1 << 20}
 	for _, o := range []op.Write{
 		plain, op.MSet{Pairs: []op.Pair{{Key: key, Value: value}}}, op.Series{Ops: []op.Op{plain}}, op.Txn{Then: []op.Op{plain}},
-		op.Fenced{Name: key, Token: 1, Op: plain}, op.Replace{Key: key, Image: op.ImageOf(EmptyView{}, key, op.Record{Value: value})},
+		op.Fenced{Name: key, Token: 1, Op: plain}, op.Replace{Key: key, Image: op.ImageOf(op.Loose{}, key, op.Record{Value: value})},
 		op.Once{Key: []byte("once"), Mark: make([]byte, op.MarkSize), TTL: 1, Txn: op.Txn{Else: []op.Op{plain}}},
 	} {
 		encoded := op.Append(nil, CompressWith(nil, o))

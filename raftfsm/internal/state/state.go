@@ -2,7 +2,6 @@ package state
 
 import (
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 	"github.com/ringraft/ringraft/raftfsm/internal/limits"
 	"github.com/ringraft/ringraft/raftfsm/internal/records"
@@ -49,7 +48,7 @@ type core struct {
 type (
 	admissionOps interface {
 		op.Quotas
-		ability.Writer
+		op.Policies
 		Room(grow int64, rationed op.Ration) *op.Error
 		RoomForPieces(bytes int64) *op.Error
 		Fits(grow int64) bool
@@ -68,6 +67,11 @@ type (
 		Suspend(op.Suspend) op.Result
 		EndRestore(op.EndRestore)
 	}
+)
+
+var (
+	_ op.Group     = (*State)(nil)
+	_ op.PageStore = (*State)(nil)
 )
 
 // New returns an empty state.

@@ -96,7 +96,6 @@ func (s *State) Now() int64                     { return s.records.Now() }
 func (s *State) Before() int64                  { return s.entry.before }
 func (s *State) Clock() op.GroupClock           { return s.records.Clock().Stored().GroupClock }
 func (s *State) SlotHash() op.Hash              { return s.records.Hash() }
-func (s *State) Corrected() bool                { return s.records.Settings().Corrected }
 func (s *State) Cost(key, value int) int64      { return lru.Cost(key, value) }
 func (s *State) HasLease(key []byte) bool       { return s.records.Leases().Has(key) }
 func (s *State) Workspace() *op.Workspace       { return &s.workspace }

@@ -4,7 +4,6 @@ import (
 	"github.com/ringraft/ringraft/internal/data/forecast"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
 	"github.com/ringraft/ringraft/internal/op/fieldindex"
 	"github.com/ringraft/ringraft/internal/sys/prefetch"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
@@ -34,12 +33,17 @@ type View struct {
 	// counted says that lookups are hits and misses. Those for writes, and those that read no value, are not.
 	counted bool
 	hits    hitCounts
-	reader  ability.Reserver // may be nil
+	reader  op.Reserver // may be nil
 
 	decoding  decoding
 	workspace op.Workspace
 	loans     reuse.Loans // see lend
 }
+
+var (
+	_ op.GroupView    = (*View)(nil)
+	_ fieldindex.View = (*View)(nil)
+)
 
 // Reading has the circumstances of a read.
 type Reading struct {
@@ -49,7 +53,7 @@ type Reading struct {
 	// lock: it must not block, must not call the state machine, and must not keep key.
 	Hint func(key []byte)
 	// Reader is asked for memory before long values are copied or decoded, under the read lock. It may be nil.
-	Reader ability.Reserver
+	Reader op.Reserver
 }
 
 // Open begins a read. counted says that its lookups are hits and misses.

@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
 	"github.com/ringraft/ringraft/server/transfer"
 )
 
@@ -28,7 +26,7 @@ type outboxProgress struct {
 
 // add takes the stranded records of one slot. now is the time of the backup.
 func (s *Stranded) add(records []op.Adopted, now int64) {
-	view := outboxView{now: now, records: map[string]op.Record{}}
+	view := op.Loose{Time: now, Records: map[string]op.Record{}}
 	var parts []op.Keyed
 	for _, rec := range records {
 		if rec.Deadline != 0 && rec.Deadline <= now {
@@ -41,7 +39,7 @@ func (s *Stranded) add(records []op.Adopted, now int64) {
 		case op.OutboxKind:
 			parts = append(parts, op.Keyed{Key: string(rec.Key), Record: rec.Record})
 		case op.EventKind, op.ReaderKind:
-			view.records[string(rec.Key)] = rec.Record
+			view.Records[string(rec.Key)] = rec.Record
 		default:
 			s.Unknown++
 		}
@@ -95,29 +93,4 @@ func (o *outboxProgress) drained() bool {
 		}
 	}
 	return o.events == 0 || len(o.handled) > 0
-}
-
-// outboxView has the events and consumer groups of a slot. Their keys name the slot, so any hash will do.
-type outboxView struct {
-	op.View // nil: op.OutboxBacklog needs only the methods below
-	now     int64
-	records map[string]op.Record
-}
-
-var _ ability.Reader[op.Hash, op.GroupClock, op.Workspace] = outboxView{}
-
-func (v outboxView) Now() int64                     { return v.now }
-func (v outboxView) SlotHash() op.Hash              { return op.XXHash }
-func (v outboxView) Clock() op.GroupClock           { return op.GroupClock{} }
-func (v outboxView) Workspace() *op.Workspace       { return nil }
-func (v outboxView) HasLease([]byte) bool           { return false }
-func (v outboxView) PageBytes(uint16, uint64) int64 { return 0 }
-
-func (v outboxView) Switches() compat.Switches {
-	return compat.Switches{Corrected: true, LikeRedis: true}
-}
-
-func (v outboxView) Lookup(key []byte) (op.Record, bool) {
-	rec, found := v.records[string(key)]
-	return rec, found
 }

@@ -9,7 +9,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 const (
@@ -34,7 +34,7 @@ type Reservation struct {
 	lacks   int             // bytes that Reserve has refused
 }
 
-var _ ability.Reserver = (*Reservation)(nil)
+var _ op.Reserver = (*Reservation)(nil)
 
 // For returns an empty reservation. It ends with the context of the call, which is when the network has taken the answer.
 func For(call context.Context, memory *budget.Budget) Reservation {

@@ -9,7 +9,6 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
 	"github.com/ringraft/ringraft/shard/internal/answermemory"
 )
 
@@ -23,7 +22,7 @@ func TestLongAnswersForOtherNodesTakeTurns(t *testing.T) {
 			f := forwarderOver(t, nil)
 			f.Answers = budget.New(limit)
 			f.Serve = func(_ op.Request, reply op.Replier) {
-				if reader, counts := reply.(ability.Reserver); counts && !reader.Reserve(size) {
+				if reader, counts := reply.(op.Reserver); counts && !reader.Reserve(size) {
 					reply.Reply(op.Fail(&op.Error{Kind: op.KindOutOfMemory}))
 					return
 				}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
@@ -55,7 +54,7 @@ func (r *Replica) tryRead(o op.Read, noTouch bool, awaited raftfsm.Awaited, repl
 
 // reading lets a reader that counts its memory reserve that first. reply may be nil.
 func (r *Replica) reading(clock int64, noTouch bool, reply op.Replier) raftfsm.Reading {
-	reader, _ := reply.(ability.Reserver)
+	reader, _ := reply.(op.Reserver)
 	return raftfsm.Reading{Clock: clock, Hint: r.hintUnless(noTouch), Reader: reader}
 }
 

@@ -96,7 +96,7 @@ func (s *source) stringHere(ctx context.Context, key []byte, root op.Record, at 
 		return 0, false
 	}
 	here = ctx.Err() == nil && s.cfg.Replicas.View(ctx, group, key, bound, s.clock, func(v op.View) {
-		rec, _ := v.(replicaView).Peek(key)
+		rec, _ := v.Peek(key)
 		version = rec.Version
 		if version == root.Version {
 			op.ReadString(v, key, root, at, into)

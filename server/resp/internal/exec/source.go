@@ -9,7 +9,6 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
-	"github.com/ringraft/ringraft/internal/op/compat/ability"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
@@ -123,19 +122,12 @@ func (s *source) recordHere(ctx context.Context, w wanted, stamped bool) bool {
 	return s.view(ctx, w, 0)
 }
 
-// replicaView is what each view from [Replicas] has beside op.View.
-type replicaView interface {
-	ability.Heads[op.Record]
-	HasLease(key []byte) bool
-}
-
 func (s *source) lookIn(v op.View) {
 	w := &s.wanted
-	heads := v.(replicaView)
-	head, present := heads.Peek(w.key)
+	head, present := v.Peek(w.key)
 	s.found = found{Record: head, now: v.Now()}
 	if !present {
-		s.found.leased = heads.HasLease(w.key)
+		s.found.leased = v.HasLease(w.key)
 	}
 	switch {
 	case w.pageKey != nil:
@@ -145,7 +137,7 @@ func (s *source) lookIn(v op.View) {
 		s.found.Value = nil
 		return
 	case w.extent.covers(&head):
-		s.found.Record = heads.Load(head)
+		s.found.Record = v.Load(head)
 	default:
 		s.found.omitValue()
 	}

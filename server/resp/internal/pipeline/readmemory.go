@@ -20,7 +20,7 @@ const (
 	usualHead = 8
 )
 
-// Reserve implements ability.Reserver.
+// Reserve implements op.Reserver.
 func (c *call) Reserve(bytes int) bool {
 	if !c.mayPostpone {
 		return true
@@ -61,7 +61,7 @@ func (u *unit) replyBuffer(res *op.Result) []byte {
 	return reuse.Empty(u.short[:])
 }
 
-// Reserve implements ability.Reserver.
+// Reserve implements op.Reserver.
 func (b *burst) Reserve(bytes int) bool { return b.session.Account.TryReserve(answerCopies * bytes) }
 
 // reserveReply reports whether there is memory for a reply of a burst, and makes room for a long one.
