@@ -226,7 +226,7 @@ func BenchmarkElements(b *testing.B) {
 			asked, a := make([]op.Lookup, collections), new(collection.Answer)
 			for i := range asked {
 				key := fmt.Append(nil, bc.made, i)
-				asked[i] = op.Lookup{Key: key, Slot: op.SlotOf(key), Elements: &op.Elements{Key: key, Name: []byte(bc.name), Args: bc.args}, Answer: a}
+				asked[i] = op.Lookup{Key: key, Slot: op.XXHash.SlotOf(key), Elements: &op.Elements{Key: key, Name: []byte(bc.name), Args: bc.args}, Answer: a}
 			}
 			var l raftfsm.Lookups
 			b.ReportAllocs()

@@ -188,7 +188,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 					step(op.Sweep{Limit: 8})
 				}
 				commit := rapid.Bool().Draw(t, "commit")
-				step(op.Finish{Attempt: a, OnSlot: op.SlotOf(o.Key), Commit: commit})
+				step(op.Finish{Attempt: a, OnSlot: op.XXHash.SlotOf(o.Key), Commit: commit})
 				if commit {
 					if late {
 						c.deadline = 0
@@ -305,7 +305,7 @@ func TestALockedCollectionLosesNoPages(t *testing.T) {
 		if swept {
 			Do(t, f, 500, op.Sweep{Limit: 100}, op.Sweep{Limit: 100})
 		}
-		Do(t, f, 501, op.Finish{Attempt: prepare.Attempt, OnSlot: op.SlotOf(key), Commit: true})
+		Do(t, f, 501, op.Finish{Attempt: prepare.Attempt, OnSlot: op.XXHash.SlotOf(key), Commit: true})
 		Do(t, f, 5000, op.Sweep{Limit: 100})
 		res := Read(f, op.Elements{Key: key, Name: []byte("hkeys")}, 5000, nil)
 		if a, err := res.Elements(); err != nil || len(a.List) != 101 {

@@ -76,7 +76,7 @@ func TestARestoreNeedsTheLevelOfItsCollections(t *testing.T) {
 		f, key := raftfsm.New(raftfsm.Config{Settings: withDensePages(true)}), []byte("k")
 		Do(t, f, 1, Element("k", name, "1", "a"))
 		rec, _ := f.State().Peek(key)
-		refill := op.Refill{Restore: 1, Adopt: op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{{Key: key, Record: rec}}}}
+		refill := op.Refill{Restore: 1, Adopt: op.Adopt{OnSlot: op.XXHash.SlotOf(key), Records: []op.Adopted{{Key: key, Record: rec}}}}
 		for level := uint64(op.Corrections); level <= op.DensePages; level++ {
 			if err := op.Check(refill, op.Limits{Features: level}); (err == nil) != (level >= since) {
 				t.Errorf("%s at level %d: %v; want it accepted from level %d on", name, level, err, since)

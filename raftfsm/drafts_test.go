@@ -40,7 +40,7 @@ func TestADraftWithoutACommitLeavesNothing(t *testing.T) {
 		now := int64(100_000)
 		if discarded {
 			now = 2
-			Do(t, f, now, op.DraftString{OnSlot: op.SlotOf([]byte("k")), ID: commit.Then[0].(op.CommitString).ID, Discard: true})
+			Do(t, f, now, op.DraftString{OnSlot: op.XXHash.SlotOf([]byte("k")), ID: commit.Then[0].(op.CommitString).ID, Discard: true})
 		}
 		if res := Do(t, f, now, commit)[0]; !res.Unmet {
 			t.Errorf("discarded %t: the commit has %+v", discarded, res)

@@ -185,7 +185,7 @@ func wakeByChange(t *testing.T) {
 	third := Do(t, f, 1, acquire(1, 1, true))[0].Version
 	woken, long := make(chan string, 10), strings.Repeat("k", 128)
 	for name, o := range map[string]op.Awaiter{
-		"key": op.Follow{OnSlot: op.SlotOf([]byte("k")), Key: []byte("k"), From: now(), Limit: 1}, "other key": op.Follow{OnSlot: op.SlotOf([]byte("x")), Key: []byte("x"), From: now(), Limit: 1},
+		"key": op.Follow{OnSlot: op.XXHash.SlotOf([]byte("k")), Key: []byte("k"), From: now(), Limit: 1}, "other key": op.Follow{OnSlot: op.XXHash.SlotOf([]byte("x")), Key: []byte("x"), From: now(), Limit: 1},
 		"prefix": op.Follow{Key: []byte("k"), Prefix: true, From: now(), Limit: 1}, "other prefix": op.Follow{Key: []byte("kk"), Prefix: true, From: now(), Limit: 1},
 		"long prefix": op.Follow{Key: []byte(long), Prefix: true, From: now(), Limit: 1},
 		"second":      op.Place{Name: LockName, Token: second}, "third": op.Place{Name: LockName, Token: third}, "observer": op.Holder{Name: LockName, Known: first},
@@ -246,7 +246,7 @@ func TestEachRemovalIsOneEvent(t *testing.T) {
 		for i, o := range test.steps {
 			Do(t, f, int64(1000+60*i), o)
 		}
-		events, err := op.DecodeEvents(Read(f, op.Follow{Key: []byte("k"), OnSlot: op.SlotOf([]byte("k")), From: op.Cursor{Index: 1}, Limit: 10}, 0, nil).Detail)
+		events, err := op.DecodeEvents(Read(f, op.Follow{Key: []byte("k"), OnSlot: op.XXHash.SlotOf([]byte("k")), From: op.Cursor{Index: 1}, Limit: 10}, 0, nil).Detail)
 		var got []string
 		for _, e := range events {
 			got = append(got, e.Why.String())

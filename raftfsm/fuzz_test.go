@@ -72,7 +72,7 @@ func FuzzRestoreBlock(f *testing.F) {
 		f.Add(uint64(9), uint64(0), uint64(0), int64(0), BlockOf(source.State(), slot), []byte(nil))
 	}
 	for _, x := range source.State().Sessions().Copies() {
-		f.Add(uint64(9), uint64(0), uint64(0), int64(0), BlockOf(source.State(), op.SlotOf([]byte("{s}"))), x.AppendTo(nil))
+		f.Add(uint64(9), uint64(0), uint64(0), int64(0), BlockOf(source.State(), op.XXHash.SlotOf([]byte("{s}"))), x.AppendTo(nil))
 	}
 	f.Add(uint64(9), uint64(1<<63), uint64(3), int64(1<<62), make([]byte, 100), make([]byte, 100))
 	f.Fuzz(func(t *testing.T, stamp, slots, records uint64, bytes int64, block, session []byte) {

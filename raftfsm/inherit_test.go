@@ -71,7 +71,7 @@ func TestChildHasWhatItsParentHad(t *testing.T) {
 			give(last, last.Index)
 			at = last.Index
 		}
-		split := op.Split{Change: change, Child: child, Slots: []op.SlotRun{{First: 0, Last: op.SlotOf([]byte("a"))}, {First: 4000, Last: 4095}}}
+		split := op.Split{Change: change, Child: child, Slots: []op.SlotRun{{First: 0, Last: op.XXHash.SlotOf([]byte("a"))}, {First: 4000, Last: 4095}}}
 		encoded := EntryOf(now, nil, split)
 		locked := parent.State().NumLocked() > 0
 		if res := ApplyEntry(t, parent, encoded)[0]; res.Unmet != locked {
@@ -106,7 +106,7 @@ func TestAChildIsAheadOfItsParentAfterALongSplit(t *testing.T) {
 func bothServe(t *rapid.T, parent, child *raftfsm.FSM, now int64, moved ownership.Set) {
 	before := map[string]op.Result{}
 	for _, key := range someKeys {
-		at := op.SlotOf([]byte(key))
+		at := op.XXHash.SlotOf([]byte(key))
 		with, without := parent, child
 		if moved.Has(at) {
 			with, without = child, parent

@@ -36,7 +36,7 @@ func TestStabilityEndsWithEachKindOfChange(t *testing.T) {
 		test.change(f)
 		var got op.Stability
 		var l raftfsm.Lookups
-		l.Add(f, &op.Lookup{Slot: op.SlotOf(key), Key: key, Stability: &got}, nil)
+		l.Add(f, &op.Lookup{Slot: op.XXHash.SlotOf(key), Key: key, Stability: &got}, nil)
 		l.Read(test.clock, func(int, *op.Result) bool { return true })
 		if got.Last != f.Applied() || got.First < written || (got.First == written) != test.stable {
 			t.Errorf("%s: got %+v for a key from index %d; want it stable: %v", name, got, written, test.stable)

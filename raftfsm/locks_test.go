@@ -69,7 +69,7 @@ func TestLocksGoByTheBook(t *testing.T) {
 		}
 		// change reports whether the lock was written. Only then others get what has become free.
 		change := func(t *rapid.T, o op.Write, res *op.Result) (written bool) {
-			slot := op.SlotOf(LockName)
+			slot := op.XXHash.SlotOf(LockName)
 			before := f.State().Records().Versions()[slot]
 			*res = Do(t, f, now, o)[0]
 			return f.State().Records().Versions()[slot] != before
@@ -285,7 +285,7 @@ func TestALockHasRoomForSoManyPlaces(t *testing.T) {
 	t.Parallel()
 	f := NewFSM()
 	Do(t, f, 1, acquire(1, 1, true), acquire(1, 1, true))
-	key := op.LockKey(LockName)
+	key := op.AttachedKey(op.XXHash.SlotOf(LockName), op.LockKind, LockName)
 	rec, _ := f.State().Lookup(key)
 	value := bytes.Clone(rec.Value)
 	waiter := value[4+(len(value)-4)/2:]

@@ -56,7 +56,7 @@ func TestLookupsAnswerAsReads(t *testing.T) {
 		var want []op.Result
 		for range 64 {
 			f, key := machines[random.IntN(len(machines))], lookupKey(random.IntN(50))
-			l.Add(f, &op.Lookup{Slot: op.SlotOf(key), Key: key}, nil)
+			l.Add(f, &op.Lookup{Slot: op.XXHash.SlotOf(key), Key: key}, nil)
 			if len(want) < room {
 				want = append(want, Read(f, op.Get{Key: key}, clock, nil))
 			}
@@ -91,7 +91,7 @@ func TestLookupsOfTheLatestStopAtWhatATransactionMayChange(t *testing.T) {
 	}{{500, 2, true}, {0, 3, false}} {
 		var l raftfsm.Lookups
 		for _, key := range []string{"free", "brief", "locked"} {
-			l.Add(f, &op.Lookup{Slot: op.SlotOf([]byte(key)), Key: []byte(key), Now: test.now}, nil)
+			l.Add(f, &op.Lookup{Slot: op.XXHash.SlotOf([]byte(key)), Key: []byte(key), Now: test.now}, nil)
 		}
 		got := looked{room: 9}
 		if n := l.Read(ahead, got.take); n != test.answered || got.results[1].Found != test.brief {
@@ -110,7 +110,7 @@ func TestLookupsHoldNothingWhileTheyWait(t *testing.T) {
 	var l raftfsm.Lookups
 	key := lookupKey(1)
 	for _, f := range machines {
-		l.Add(f, &op.Lookup{Slot: op.SlotOf(key), Key: key}, nil)
+		l.Add(f, &op.Lookup{Slot: op.XXHash.SlotOf(key), Key: key}, nil)
 	}
 	first, done := make(chan struct{}), make(chan int)
 	go func() {
@@ -138,7 +138,7 @@ func TestLookupsGiveHints(t *testing.T) {
 		var l raftfsm.Lookups
 		for _, k := range []int{0, 39, 1, 99} { // old, young, old, not there
 			key := lookupKey(k)
-			l.Add(f, &op.Lookup{Slot: op.SlotOf(key), Key: key}, func(key []byte) { hints = append(hints, string(key)) })
+			l.Add(f, &op.Lookup{Slot: op.XXHash.SlotOf(key), Key: key}, func(key []byte) { hints = append(hints, string(key)) })
 		}
 		l.Read(1, func(int, *op.Result) bool { return true })
 	}
@@ -162,7 +162,7 @@ func TestLookupsTakeNoMemory(t *testing.T) {
 	if n := testing.AllocsPerRun(100, func() {
 		out = out[:0]
 		for _, key := range keys {
-			l.Add(f, &op.Lookup{Slot: op.SlotOf(key), Key: key}, nil)
+			l.Add(f, &op.Lookup{Slot: op.XXHash.SlotOf(key), Key: key}, nil)
 		}
 		l.Read(1, answer)
 	}); n > 0 {
@@ -197,7 +197,7 @@ func BenchmarkLookups(b *testing.B) {
 				for range together {
 					key := keys[at : at+length]
 					at = (at + length) % len(keys)
-					l.Add(machines[(2*key[length-2]+key[length-1])%4], &op.Lookup{Slot: op.SlotOf(key), Key: key}, nil)
+					l.Add(machines[(2*key[length-2]+key[length-1])%4], &op.Lookup{Slot: op.XXHash.SlotOf(key), Key: key}, nil)
 				}
 				n += l.Read(1, answer)
 			}

@@ -143,7 +143,7 @@ func anyRuledWrite(t *rapid.T) op.Write {
 }
 
 func (m *rulesModel) write(o op.Op) {
-	key := string(o.(op.Keyful).KeyAt(0))
+	key := string(o.(op.Keyful).KeyAt(op.XXHash, 0))
 	k, exists := m.keys[key]
 	switch o := o.(type) {
 	case op.Element:
@@ -182,7 +182,7 @@ func (m *rulesModel) step(t *rapid.T, o op.Write, effect op.Op) op.Result {
 	}
 	left := maps.Clone(m.keys)
 	maps.DeleteFunc(left, func(key string, _ ruledKey) bool {
-		return s.Records().Ref(op.SlotOf([]byte(key)), []byte(key)).Stamp == 0
+		return s.Records().Ref(op.XXHash.SlotOf([]byte(key)), []byte(key)).Stamp == 0
 	})
 	for key, k := range m.keys {
 		if _, stays := left[key]; stays {
@@ -264,7 +264,7 @@ func (m *rulesModel) mayPreferVolatile(key string) bool {
 func (m *rulesModel) checkKeys(t *rapid.T) {
 	s := m.main.State()
 	for key, k := range m.keys {
-		root := s.Records().Ref(op.SlotOf([]byte(key)), []byte(key))
+		root := s.Records().Ref(op.XXHash.SlotOf([]byte(key)), []byte(key))
 		length := len(root.Value)
 		if k.bytes = lru.Cost(len(key), length); k.list {
 			res := Read(m.main, op.Elements{Key: root.Key, Name: []byte("lrange"), Args: bytes.Fields([]byte("0 -1"))}, 0, nil)

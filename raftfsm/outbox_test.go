@@ -49,7 +49,7 @@ func TestAGroupReadsEachEventInOrder(t *testing.T) {
 			until       int64
 		}
 		var claims []claim
-		part := op.SlotOf([]byte("a"))
+		part := op.XXHash.SlotOf([]byte("a"))
 		take := func(r op.EventReader) op.Item {
 			r.OnSlot = part
 			return Do(t, f, now, op.TakeEvents{Outbox: Orders, Group: []byte("mail"), Parts: []op.EventReader{r}})[0].Items[0]

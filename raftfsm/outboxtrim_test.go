@@ -14,7 +14,7 @@ import (
 // TestATrimRemovesOnlyWhatAllGroupsHaveHandled compares one part of an outbox with a list of its events.
 func TestATrimRemovesOnlyWhatAllGroupsHaveHandled(t *testing.T) {
 	t.Parallel()
-	slot := op.SlotOf([]byte("a"))
+	slot := op.XXHash.SlotOf([]byte("a"))
 	parts := op.OutboxParts{Outbox: Orders, First: slot, Last: slot}
 	rapid.Check(t, func(rt *rapid.T) {
 		f, now := NewFSM(), int64(1)

@@ -105,7 +105,7 @@ func TestPagedStringsAnswerAsFlatOnes(t *testing.T) {
 	settings.Compact = false
 	flat := raftfsm.New(raftfsm.Config{Settings: settings})
 	random, keys, pagedSteps := rand.New(rand.NewPCG(1, 2)), []string{"{s}a", "{s}b"}, 0
-	slot := op.SlotOf([]byte(keys[0]))
+	slot := op.XXHash.SlotOf([]byte(keys[0]))
 	const steps = 800
 	for now := int64(1); now <= steps; now++ {
 		key := keys[random.IntN(len(keys))]
@@ -252,7 +252,7 @@ func TestAWriteToAPagedStringTouchesFewRecords(t *testing.T) {
 	t.Parallel()
 	f, key := WithPagedStrings(8<<20, rule.StringsLRU), []byte("k")
 	Do(t, f, 1, op.Set{Key: key, Value: Ones(2 << 20)}, setRange("k", 0, []byte{1}))
-	for _, it := range Items(CacheOf(f.State()), op.SlotOf(key)) {
+	for _, it := range Items(CacheOf(f.State()), op.XXHash.SlotOf(key)) {
 		if len(it.Value) > StringPage {
 			t.Fatalf("a record has %d bytes, want at most %d", len(it.Value), StringPage)
 		}

@@ -290,7 +290,7 @@ func TestQueuesAreThoseOfTheModel(t *testing.T) {
 				pushed(t, next, answer.List, known, existed)
 				q.now += 70
 				commit := rapid.Bool().Draw(t, "commit")
-				step(op.Finish{Attempt: a, OnSlot: op.SlotOf([]byte("q")), Commit: commit})
+				step(op.Finish{Attempt: a, OnSlot: op.XXHash.SlotOf([]byte("q")), Commit: commit})
 				if commit {
 					next.now = q.now
 					q = next
@@ -350,7 +350,7 @@ func TestADroppedQueueLeavesNothing(t *testing.T) {
 	if n := AttachedRecords(f.State()); n < 100 {
 		t.Fatalf("500 jobs are in %d records", n)
 	}
-	if res := Do(t, f, 1000, op.Delete{Key: op.QueueKey([]byte("q"))})[0]; !res.Found {
+	if res := Do(t, f, 1000, op.Delete{Key: op.XXHash.QueueKey([]byte("q"))})[0]; !res.Found {
 		t.Fatalf("dropped: %+v", res)
 	}
 	for range 100 {

@@ -140,7 +140,7 @@ func (f *FSM) Await(o op.Awaiter, clock int64, wake func()) (res op.Result, most
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	res, _ = f.readLocked(nil, o, Reading{Clock: clock}, nil)
-	change, ms, waits := f.state.Records().Hash().Awaits(o, &res)
+	change, ms, waits := o.Awaits(f.state.Records().Hash(), &res)
 	if !waits || res.Err != nil {
 		return res, 0, nil, true
 	}

@@ -170,7 +170,7 @@ func (s *story) command(text string) (c op.Command) {
 	case "commit": // NAME [participant=KEY]; CLAUSE…: the home group decides
 		part, d := s.txn(nil, clauses[1:]), op.Decide{Attempt: s.attempt(w.Next()), Commit: true}
 		if key := w.Option("participant"); key != "" {
-			d.Participants = []uint16{op.SlotOf([]byte(key))}
+			d.Participants = []uint16{op.XXHash.SlotOf([]byte(key))}
 		}
 		d.Compares, d.Ops = part.Compares, part.Then
 		c.Op = d

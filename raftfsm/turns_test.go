@@ -53,7 +53,7 @@ func look(t *testing.T, f *raftfsm.FSM) seen {
 	f.Mu().RUnlock()
 	var l raftfsm.Lookups
 	var looked seen
-	l.Add(f, &op.Lookup{Slot: op.SlotOf([]byte("n")), Key: []byte("n")}, nil)
+	l.Add(f, &op.Lookup{Slot: op.XXHash.SlotOf([]byte("n")), Key: []byte("n")}, nil)
 	l.Read(1, func(_ int, res *op.Result) bool {
 		looked = seen{numberIn(t, res), res.Index}
 		return true

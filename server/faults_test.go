@@ -181,7 +181,7 @@ func TestStatusNamesTheGroupOfAHotKey(t *testing.T) {
 	s := n.requests.Samples().Reads
 	s.Passed(1_000_000) // in one second
 	s.Count([]byte("k"), 1)
-	want := fmt.Sprintf("healthy: one key of group %d gets most requests to n1: ", n.shard.Map().GroupOf(op.SlotOf([]byte("k"))))
+	want := fmt.Sprintf("healthy: one key of group %d gets most requests to n1: ", n.shard.Map().GroupOf(op.XXHash.SlotOf([]byte("k"))))
 	for !strings.HasPrefix(n.summary(t), want) {
 		time.Sleep(10 * time.Millisecond)
 	}

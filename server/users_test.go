@@ -201,7 +201,7 @@ func TestSessionsBelongToTheirUser(t *testing.T) {
 		return op.Result{}
 	}
 	key := []byte("shop:1")
-	open := op.Request{Op: op.OpenSession{OnSlot: op.SlotOf(key), TTL: 60_000}}
+	open := op.Request{Op: op.OpenSession{OnSlot: op.XXHash.SlotOf(key), TTL: 60_000}}
 	theirs, own := ask("ops", open), ask("shop", open)
 	if theirs.Err != nil || own.Err != nil {
 		t.Fatal(theirs.Err, own.Err)

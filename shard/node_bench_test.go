@@ -127,7 +127,7 @@ func BenchmarkLookUp(b *testing.B) {
 				read := func() {
 					for {
 						for i := range asked {
-							asked[i] = op.Lookup{Key: keys[i], Slot: op.SlotOf(keys[i]), Fresh: fresh}
+							asked[i] = op.Lookup{Key: keys[i], Slot: op.XXHash.SlotOf(keys[i]), Fresh: fresh}
 						}
 						if n.Front().LookUp(asked, answer) == together {
 							return
@@ -163,7 +163,7 @@ func BenchmarkParallelReaders(b *testing.B) {
 		for turns.Next() {
 			for i := range asked {
 				key := keys[rand.IntN(len(keys))]
-				asked[i] = op.Lookup{Key: key, Slot: op.SlotOf(key), Fresh: true}
+				asked[i] = op.Lookup{Key: key, Slot: op.XXHash.SlotOf(key), Fresh: true}
 			}
 			lookUpAll(n, asked)
 		}

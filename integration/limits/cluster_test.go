@@ -67,7 +67,7 @@ func (c *cluster) address(t *testing.T, wanted role) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	group, _ := m.Group(m.GroupOf(op.SlotOf([]byte(key))))
+	group, _ := m.Group(m.GroupOf(op.XXHash.SlotOf([]byte(key))))
 	addresses := map[role]string{}
 	for i, address := range c.Redis() {
 		replica, isMember := group.Member(fmt.Sprint("n", i+1))

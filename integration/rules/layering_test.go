@@ -43,7 +43,7 @@ var floors = [][]string{
 var families = []string{"auth", "data", "memory", "net", "op", "redis", "sys", "text"}
 
 // harness are the packages that the tests of whole clusters share. The rules treat their files as tests.
-var harness = []string{"integration/testkit/suite", "integration/testkit/simcluster", "integration/testkit/livecluster", "integration/testkit/workload", "integration/testkit/redisload", "integration/testkit/redisconn"}
+var harness = []string{"raftfsm/internal/fsmtest", "integration/testkit/suite", "integration/testkit/simcluster", "integration/testkit/livecluster", "integration/testkit/workload", "integration/testkit/redisload", "integration/testkit/redisconn"}
 
 type source struct {
 	name string // path from the module's root

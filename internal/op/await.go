@@ -7,7 +7,7 @@ type Awaiter interface {
 	Patience() int64
 	// Awaits reports whether res has nothing to tell yet. Then the answer comes after the change c, or after
 	// most ms, unless that is 0.
-	Awaits(res *Result) (c Change, most int64, waits bool)
+	Awaits(h Hash, res *Result) (c Change, most int64, waits bool)
 }
 
 // MaxWait is the maximum patience of a read, in ms. Whoever wants to wait longer asks again. So a node that is

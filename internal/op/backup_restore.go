@@ -40,7 +40,7 @@ func (o Refill) Apply(s State) Result     { return s.(Group).Refill(o) }
 func (o Refill) Check(l Limits) *Error    { return o.check(l) }
 
 // KeyAt names no keys, since nothing changes at them yet.
-func (Refill) KeyAt(int) []byte { return nil }
+func (Refill) KeyAt(Hash, int) []byte { return nil }
 
 func (Suspend) Code() Code             { return CodeSuspend }
 func (Suspend) NumSlots() int          { return 1 }
@@ -56,7 +56,6 @@ func (r *reader) suspend() Op {
 
 func (EndRestore) Code() Code          { return CodeEndRestore }
 func (EndRestore) NumSlots() int       { return 0 }
-func (EndRestore) Slot(int) uint16     { return 0 }
 func (EndRestore) Check(Limits) *Error { return nil }
 func (o EndRestore) AppendTo(b []byte) []byte {
 	b = appendUint(b, o.Restore)

@@ -109,7 +109,7 @@ func TestEveryKindIsOneOutcome(t *testing.T) {
 
 func TestHashTags(t *testing.T) {
 	t.Parallel()
-	same := func(a, b string) bool { return op.SlotOf([]byte(a)) == op.SlotOf([]byte(b)) }
+	same := func(a, b string) bool { return op.XXHash.SlotOf([]byte(a)) == op.XXHash.SlotOf([]byte(b)) }
 	for _, tc := range []struct {
 		a, b string
 		same bool
@@ -132,7 +132,7 @@ func TestSlotsAreSpreadEvenly(t *testing.T) {
 	t.Parallel()
 	counts := make([]int, op.Slots)
 	for i := range 64 * op.Slots {
-		counts[op.SlotOf(fmt.Appendf(nil, "key:%d", i))]++
+		counts[op.XXHash.SlotOf(fmt.Appendf(nil, "key:%d", i))]++
 	}
 	for slot, n := range counts {
 		if n < 24 || n > 128 {

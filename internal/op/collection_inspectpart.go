@@ -15,10 +15,9 @@ type InspectPart struct {
 // inspectedBytes is how much of a value the result has, at most.
 const inspectedBytes = 4 << 20
 
-func (InspectPart) Code() Code         { return CodeInspectPart }
-func (InspectPart) NumSlots() int      { return 1 }
-func (o InspectPart) Slot(int) uint16  { return SlotOf(o.Key) }
-func (o InspectPart) KeyAt(int) []byte { return o.Key }
+func (InspectPart) Code() Code               { return CodeInspectPart }
+func (InspectPart) NumSlots() int            { return 1 }
+func (o InspectPart) KeyAt(Hash, int) []byte { return o.Key }
 
 func (o InspectPart) Check(l Limits) *Error {
 	return cmp.Or(l.CheckKey(o.Key), checkAtLeast("from", o.From, 0))

@@ -175,10 +175,9 @@ func RequeueOf(key, value []byte) (o Requeue, ok bool) {
 	return Requeue{Key: bytes.Clone(d.back.Key), Delivery: bytes.Clone(key[attachedHead:])}, true
 }
 
-func (Requeue) Code() Code         { return CodeRequeue }
-func (Requeue) NumSlots() int      { return 1 }
-func (o Requeue) Slot(int) uint16  { return SlotOf(o.Key) }
-func (o Requeue) KeyAt(int) []byte { return o.Key }
+func (Requeue) Code() Code               { return CodeRequeue }
+func (Requeue) NumSlots() int            { return 1 }
+func (o Requeue) KeyAt(Hash, int) []byte { return o.Key }
 
 func (o Requeue) Check(l Limits) *Error { return cmp.Or(l.CheckKey(o.Key), checkDelivery(o.Delivery)) }
 

@@ -54,10 +54,9 @@ func (p *Patch) of(old []byte) []byte {
 	return longcopy.Join([][]byte{old[:p.Head], p.Middle, old[uint64(len(old))-p.Tail:]})
 }
 
-func (Rewrite) Code() Code         { return CodeRewrite }
-func (Rewrite) NumSlots() int      { return 1 }
-func (o Rewrite) Slot(int) uint16  { return SlotOf(o.Key) }
-func (o Rewrite) KeyAt(int) []byte { return o.Key }
+func (Rewrite) Code() Code               { return CodeRewrite }
+func (Rewrite) NumSlots() int            { return 1 }
+func (o Rewrite) KeyAt(Hash, int) []byte { return o.Key }
 
 func (o Rewrite) valueBytes() int {
 	n := len(o.Root.Middle)

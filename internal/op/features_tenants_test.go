@@ -14,7 +14,7 @@ func TestHighDatabasesWaitForTheirLevel(t *testing.T) {
 		Set{Key: key},
 		Set{Key: database.Key(1023, make([]byte, MaxLongKey))},
 		Txn{Then: []Op{Delete{Key: key}}},
-		Adopt{OnSlot: SlotOf(key), Records: []Adopted{{Key: key, Record: Record{Version: 1}}}},
+		Adopt{OnSlot: XXHash.SlotOf(key), Records: []Adopted{{Key: key, Record: Record{Version: 1}}}},
 		Flush{Slots: []uint16{0}, HighDatabase: 16},
 		NoteFlush{HighDatabase: 1023},
 		SetRule{Rule: rule.Rule{Prefix: string(key)}},

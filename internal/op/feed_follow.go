@@ -242,7 +242,7 @@ func (e Events) encodeFlushed() []byte {
 	return b
 }
 
-func (o Follow) Awaits(res *Result) (c Change, most int64, waits bool) {
+func (o Follow) Awaits(h Hash, res *Result) (c Change, most int64, waits bool) {
 	flushed := o.Prefix && res.Version != 0 && res.Version >= o.From.Index
 	news := len(res.Detail) > 0 || res.Unmet || res.Found || flushed
 	return Change{Key: o.Key, Prefix: o.Prefix}, 0, !news && o.From != Cursor{}

@@ -45,7 +45,7 @@ func (n *namedSeries) runNext(s State, o Op) Result {
 	names, rest, _ := bytes.Cut(n.list.Value, []byte("\n"))
 	n.list.Value = rest
 	if keyed, ok := o.(Keyful); ok && keyed.NumSlots() == 1 {
-		n.state.NameChange(n.list.Key, s.SlotHash().KeyAt(keyed, 0), names)
+		n.state.NameChange(n.list.Key, keyed.KeyAt(s.SlotHash(), 0), names)
 	}
 	res := runAlone(s, o)
 	n.state.NameChange(nil, nil, nil)

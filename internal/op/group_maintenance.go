@@ -8,7 +8,6 @@ type Sweep struct{ Limit int }
 
 func (Sweep) Code() Code                 { return CodeSweep }
 func (Sweep) NumSlots() int              { return 0 }
-func (Sweep) Slot(int) uint16            { return 0 }
 func (o Sweep) AppendTo(b []byte) []byte { return appendInt(b, int64(o.Limit)) }
 func (r *reader) sweep() Op              { return Sweep{Limit: int(r.int("limit"))} }
 func (o Sweep) Apply(s State) Result     { return Result{Number: int64(s.(Group).Sweep(o.Limit))} }
@@ -18,9 +17,8 @@ func (o Sweep) Check(Limits) *Error { return checkAtLeast("limit", int64(o.Limit
 // Configure gives a group the settings of the cluster map.
 type Configure struct{ Settings GroupSettings }
 
-func (Configure) Code() Code      { return CodeConfigure }
-func (Configure) NumSlots() int   { return 0 }
-func (Configure) Slot(int) uint16 { return 0 }
+func (Configure) Code() Code    { return CodeConfigure }
+func (Configure) NumSlots() int { return 0 }
 func (o Configure) AppendTo(b []byte) []byte {
 	if b = appendInt(b, o.Settings.Packed()); o.Settings.Rules == "" {
 		return appendUint(b, o.Settings.Epoch)

@@ -29,9 +29,8 @@ type EndSplit struct {
 	Gone   bool
 }
 
-func (Inherit) Code() Code      { return CodeInherit }
-func (Inherit) NumSlots() int   { return 0 }
-func (Inherit) Slot(int) uint16 { return 0 }
+func (Inherit) Code() Code    { return CodeInherit }
+func (Inherit) NumSlots() int { return 0 }
 func (o Inherit) AppendTo(b []byte) []byte {
 	return appendBytes(appendUint(appendUint(b, o.After), o.Index), o.Entry)
 }
@@ -51,7 +50,6 @@ func (o Inherit) Check(Limits) *Error {
 
 func (Split) Code() Code             { return CodeSplit }
 func (Split) NumSlots() int          { return 0 }
-func (Split) Slot(int) uint16        { return 0 }
 func (o Split) Apply(s State) Result { return Result{Unmet: !s.(Group).Split(o)} }
 
 func (o Split) AppendTo(b []byte) []byte {
@@ -85,7 +83,6 @@ func (o Split) Check(Limits) *Error {
 
 func (EndSplit) Code() Code                 { return CodeEndSplit }
 func (EndSplit) NumSlots() int              { return 0 }
-func (EndSplit) Slot(int) uint16            { return 0 }
 func (EndSplit) Check(Limits) *Error        { return nil }
 func (o EndSplit) AppendTo(b []byte) []byte { return appendBool(appendUint(b, o.Change), o.Gone) }
 func (r *reader) endSplit() Op              { return EndSplit{Change: r.uint("change"), Gone: r.bool("gone")} }

@@ -89,7 +89,7 @@ func forbids(o Op, u *asking) *Error {
 	}
 	reads, writes := Has(o, ReadOnly) || Has(o, Counts) || showsValue(o), !Has(o, ReadOnly)
 	for i := range keys.NumSlots() {
-		switch key, named := u.namedBy(XXHash.KeyAt(keys, i)); { // names are the same for all hashes
+		switch key, named := u.namedBy(keys.KeyAt(XXHash, i)); { // names are the same for all hashes
 		case !named:
 		case reads && !u.Reads(key):
 			return forbidden(u, "read", "the key")

@@ -58,8 +58,8 @@ func TestSlotsOfAllOperationsFollowTheHash(t *testing.T) {
 			}
 			other := decoded.(op.Routed)
 			for i := range min(o.NumSlots(), other.NumSlots()) {
-				hashed := !slices.Contains([]uint16{0, 1, 256}, other.Slot(i)-o.Slot(i)) // and not a number in a field
-				if hashed && op.RedisHash.SlotAt(o, i) == o.Slot(i) && op.RedisHash.SlotAt(other, i) == other.Slot(i) {
+				hashed := !slices.Contains([]uint16{0, 1, 256}, op.XXHash.SlotAt(other, i)-op.XXHash.SlotAt(o, i)) // and not a number in a field
+				if hashed && op.RedisHash.SlotAt(o, i) == op.XXHash.SlotAt(o, i) && op.RedisHash.SlotAt(other, i) == op.XXHash.SlotAt(other, i) {
 					t.Errorf("slot %d of %s is that of xxhash", i, o.Code())
 				}
 			}

@@ -22,11 +22,10 @@ const (
 	uploadTTL = 600_000
 )
 
-func (Upload) Code() Code         { return CodeUpload }
-func (Upload) NumSlots() int      { return 1 }
-func (o Upload) Slot(int) uint16  { return SlotOf(o.Key) }
-func (o Upload) KeyAt(int) []byte { return o.Key }
-func (o Upload) valueBytes() int  { return len(o.Piece) }
+func (Upload) Code() Code               { return CodeUpload }
+func (Upload) NumSlots() int            { return 1 }
+func (o Upload) KeyAt(Hash, int) []byte { return o.Key }
+func (o Upload) valueBytes() int        { return len(o.Piece) }
 
 func (o Upload) Check(l Limits) *Error {
 	switch {

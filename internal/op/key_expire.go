@@ -15,11 +15,10 @@ type Expire struct {
 	Deadline int64
 }
 
-func (Expire) Code() Code         { return CodeExpire }
-func (Expire) NumSlots() int      { return 1 }
-func (o Expire) Slot(int) uint16  { return SlotOf(o.Key) }
-func (o Expire) KeyAt(int) []byte { return o.Key }
-func (o Expire) valueBytes() int  { return len(o.Cond.Value) }
+func (Expire) Code() Code               { return CodeExpire }
+func (Expire) NumSlots() int            { return 1 }
+func (o Expire) KeyAt(Hash, int) []byte { return o.Key }
+func (o Expire) valueBytes() int        { return len(o.Cond.Value) }
 
 // AbsoluteDeadline returns Key and Deadline.
 func (o Expire) AbsoluteDeadline() (key []byte, deadline int64) { return o.Key, o.Deadline }

@@ -16,10 +16,9 @@ type InspectHead struct {
 	Most int64 // at least HeadBytes
 }
 
-func (InspectHead) Code() Code         { return CodeInspectHead }
-func (InspectHead) NumSlots() int      { return 1 }
-func (o InspectHead) Slot(int) uint16  { return SlotOf(o.Key) }
-func (o InspectHead) KeyAt(int) []byte { return o.Key }
+func (InspectHead) Code() Code               { return CodeInspectHead }
+func (InspectHead) NumSlots() int            { return 1 }
+func (o InspectHead) KeyAt(Hash, int) []byte { return o.Key }
 
 func (o InspectHead) Check(l Limits) *Error {
 	if o.Most > inspectedBytes {

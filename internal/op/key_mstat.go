@@ -4,13 +4,12 @@ package op
 // type. Number is the length of all strings together, in bytes.
 type MStat struct{ Keys [][]byte }
 
-func (MStat) Code() Code                 { return CodeMStat }
-func (o MStat) NumSlots() int            { return len(o.Keys) }
-func (o MStat) Slot(i int) uint16        { return SlotOf(o.Keys[i]) }
-func (o MStat) KeyAt(i int) []byte       { return o.Keys[i] }
-func (o MStat) Check(l Limits) *Error    { return checkKeys(o.Keys, l) }
-func (o MStat) AppendTo(b []byte) []byte { return appendKeys(b, o.Keys) }
-func (r *reader) mstat() Op              { return MStat{Keys: r.keys()} }
+func (MStat) Code() Code                   { return CodeMStat }
+func (o MStat) NumSlots() int              { return len(o.Keys) }
+func (o MStat) KeyAt(_ Hash, i int) []byte { return o.Keys[i] }
+func (o MStat) Check(l Limits) *Error      { return checkKeys(o.Keys, l) }
+func (o MStat) AppendTo(b []byte) []byte   { return appendKeys(b, o.Keys) }
+func (r *reader) mstat() Op                { return MStat{Keys: r.keys()} }
 
 func (o MStat) Read(v View) Result {
 	res := Result{Items: make([]Item, len(o.Keys))}

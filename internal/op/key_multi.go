@@ -6,13 +6,12 @@ import "cmp"
 // order. It is refused if all values together exceed MaxPayload.
 type MGet struct{ Keys [][]byte }
 
-func (MGet) Code() Code                 { return CodeMGet }
-func (o MGet) NumSlots() int            { return len(o.Keys) }
-func (o MGet) Slot(i int) uint16        { return SlotOf(o.Keys[i]) }
-func (o MGet) KeyAt(i int) []byte       { return o.Keys[i] }
-func (o MGet) Check(l Limits) *Error    { return checkKeys(o.Keys, l) }
-func (o MGet) AppendTo(b []byte) []byte { return appendKeys(b, o.Keys) }
-func (r *reader) mget() Op              { return MGet{Keys: r.keys()} }
+func (MGet) Code() Code                   { return CodeMGet }
+func (o MGet) NumSlots() int              { return len(o.Keys) }
+func (o MGet) KeyAt(_ Hash, i int) []byte { return o.Keys[i] }
+func (o MGet) Check(l Limits) *Error      { return checkKeys(o.Keys, l) }
+func (o MGet) AppendTo(b []byte) []byte   { return appendKeys(b, o.Keys) }
+func (r *reader) mget() Op                { return MGet{Keys: r.keys()} }
 
 // Read looks at all heads before it decodes any value.
 func (o MGet) Read(v View) Result {
@@ -77,10 +76,9 @@ func (o *MSet) isCompressed(pair int) bool { return o.compressed != nil && o.com
 // Pair is a key and the value to store there.
 type Pair struct{ Key, Value []byte }
 
-func (MSet) Code() Code           { return CodeMSet }
-func (o MSet) NumSlots() int      { return len(o.Pairs) }
-func (o MSet) Slot(i int) uint16  { return SlotOf(o.Pairs[i].Key) }
-func (o MSet) KeyAt(i int) []byte { return o.Pairs[i].Key }
+func (MSet) Code() Code                   { return CodeMSet }
+func (o MSet) NumSlots() int              { return len(o.Pairs) }
+func (o MSet) KeyAt(_ Hash, i int) []byte { return o.Pairs[i].Key }
 
 func (o MSet) Check(l Limits) *Error {
 	if len(o.Pairs) == 0 || len(o.Pairs) > MaxKeys {
@@ -153,13 +151,12 @@ type MDelete struct {
 	Cond Cond // absent or present, of every key
 }
 
-func (MDelete) Code() Code                 { return CodeMDelete }
-func (o MDelete) NumSlots() int            { return len(o.Keys) }
-func (o MDelete) Slot(i int) uint16        { return SlotOf(o.Keys[i]) }
-func (o MDelete) KeyAt(i int) []byte       { return o.Keys[i] }
-func (o MDelete) Check(l Limits) *Error    { return cmp.Or(checkKeys(o.Keys, l), o.Cond.checkForMany()) }
-func (o MDelete) AppendTo(b []byte) []byte { return o.Cond.appendTo(appendKeys(b, o.Keys)) }
-func (r *reader) mdelete() Op              { return MDelete{Keys: r.keys(), Cond: r.cond()} }
+func (MDelete) Code() Code                   { return CodeMDelete }
+func (o MDelete) NumSlots() int              { return len(o.Keys) }
+func (o MDelete) KeyAt(_ Hash, i int) []byte { return o.Keys[i] }
+func (o MDelete) Check(l Limits) *Error      { return cmp.Or(checkKeys(o.Keys, l), o.Cond.checkForMany()) }
+func (o MDelete) AppendTo(b []byte) []byte   { return o.Cond.appendTo(appendKeys(b, o.Keys)) }
+func (r *reader) mdelete() Op                { return MDelete{Keys: r.keys(), Cond: r.cond()} }
 
 func (o MDelete) Apply(s State) Result {
 	for _, key := range o.Keys {

@@ -19,10 +19,10 @@ func (h Hash) EachUse(o Op, res *Result, use func(key []byte)) {
 	switch o := o.(type) {
 	case *Set, Set, Add, Expire:
 		if res.Unmet {
-			use(h.KeyAt(o.(Keyful), 0))
+			use(o.(Keyful).KeyAt(h, 0))
 		}
 	case Get, GetRange, Elements, Element:
-		use(h.KeyAt(o.(Keyful), 0))
+		use(o.(Keyful).KeyAt(h, 0))
 	case Fenced:
 		h.EachUse(o.Op, res, use)
 	case Prepare:

@@ -9,11 +9,10 @@ type AwaitLoads struct {
 	Wait  int64 // how long the answer may take, in ms
 }
 
-func (AwaitLoads) Code() Code           { return CodeAwaitLoads }
-func (o AwaitLoads) NumSlots() int      { return len(o.Loads) }
-func (o AwaitLoads) Slot(i int) uint16  { return SlotOf(o.Loads[i].Key) }
-func (o AwaitLoads) KeyAt(i int) []byte { return o.Loads[i].Key }
-func (o AwaitLoads) Patience() int64    { return o.Wait }
+func (AwaitLoads) Code() Code                   { return CodeAwaitLoads }
+func (o AwaitLoads) NumSlots() int              { return len(o.Loads) }
+func (o AwaitLoads) KeyAt(_ Hash, i int) []byte { return o.Loads[i].Key }
+func (o AwaitLoads) Patience() int64            { return o.Wait }
 
 func (o AwaitLoads) Check(l Limits) *Error {
 	return cmp.Or(checkKeys(keysOfLoads(o.Loads), l), checkWait(o.Wait))
@@ -33,6 +32,6 @@ func (o AwaitLoads) Read(v View) Result {
 }
 
 // Awaits waits for a change of the first lease, or for its end.
-func (AwaitLoads) Awaits(res *Result) (c Change, most int64, waits bool) {
+func (AwaitLoads) Awaits(h Hash, res *Result) (c Change, most int64, waits bool) {
 	return Change{Key: res.Next}, res.TTL, res.Unmet
 }

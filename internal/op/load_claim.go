@@ -10,11 +10,10 @@ type ClaimLoads struct {
 	TTL   int64  // of the leases, in ms
 }
 
-func (ClaimLoads) Code() Code           { return CodeClaimLoads }
-func (o ClaimLoads) NumSlots() int      { return len(o.Loads) }
-func (o ClaimLoads) Slot(i int) uint16  { return SlotOf(o.Loads[i].Key) }
-func (o ClaimLoads) KeyAt(i int) []byte { return o.Loads[i].Key }
-func (ClaimLoads) MayIdle() bool        { return true }
+func (ClaimLoads) Code() Code                   { return CodeClaimLoads }
+func (o ClaimLoads) NumSlots() int              { return len(o.Loads) }
+func (o ClaimLoads) KeyAt(_ Hash, i int) []byte { return o.Loads[i].Key }
+func (ClaimLoads) MayIdle() bool                { return true }
 
 func (o ClaimLoads) Check(l Limits) *Error {
 	return cmp.Or(checkKeys(keysOfLoads(o.Loads), l), checkLeaseOwner(o.Owner), checkMillis("ttl", o.TTL, MinLease, MaxLoadLease))
@@ -87,10 +86,9 @@ type RenewLoads struct {
 	TTL   int64 // from now on, in ms; 0 releases the leases
 }
 
-func (RenewLoads) Code() Code           { return CodeRenewLoads }
-func (o RenewLoads) NumSlots() int      { return len(o.Keys) }
-func (o RenewLoads) Slot(i int) uint16  { return SlotOf(o.Keys[i]) }
-func (o RenewLoads) KeyAt(i int) []byte { return o.Keys[i] }
+func (RenewLoads) Code() Code                   { return CodeRenewLoads }
+func (o RenewLoads) NumSlots() int              { return len(o.Keys) }
+func (o RenewLoads) KeyAt(_ Hash, i int) []byte { return o.Keys[i] }
 
 func (o RenewLoads) Check(l Limits) *Error {
 	return cmp.Or(checkKeys(o.Keys, l), checkLeaseOwner(o.Owner), checkMillis("ttl", o.TTL, 0, MaxLoadLease))

@@ -206,7 +206,6 @@ type Lead struct{}
 
 func (Lead) Code() Code               { return CodeLead }
 func (Lead) NumSlots() int            { return 0 }
-func (Lead) Slot(int) uint16          { return 0 }
 func (Lead) Check(Limits) *Error      { return nil }
 func (Lead) AppendTo(b []byte) []byte { return b }
 func (r *reader) lead() Op            { return Lead{} }

@@ -21,12 +21,10 @@ type Acquire struct {
 	Owner []byte // for people; nobody can ask twice as the same owner. It may be empty
 }
 
-func (Acquire) Code() Code           { return CodeAcquire }
-func (Acquire) NumSlots() int        { return 1 }
-func (o Acquire) Slot(int) uint16    { return SlotOf(o.Name) }
-func (o Acquire) KeyAt(i int) []byte { return o.keyAt(XXHash, i) }
+func (Acquire) Code() Code    { return CodeAcquire }
+func (Acquire) NumSlots() int { return 1 }
 
-func (o Acquire) keyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
+func (o Acquire) KeyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
 
 // lacks: a transaction waits for nothing.
 func (o Acquire) lacks() Traits {
@@ -126,12 +124,10 @@ type Renew struct {
 // Forever is the lease that does not end.
 const Forever = -1
 
-func (Renew) Code() Code           { return CodeRenew }
-func (Renew) NumSlots() int        { return 1 }
-func (o Renew) Slot(int) uint16    { return SlotOf(o.Name) }
-func (o Renew) KeyAt(i int) []byte { return o.keyAt(XXHash, i) }
+func (Renew) Code() Code    { return CodeRenew }
+func (Renew) NumSlots() int { return 1 }
 
-func (o Renew) keyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
+func (o Renew) KeyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
 
 func (o Renew) Check(Limits) *Error {
 	if o.TTL == 0 || o.TTL == Forever {
@@ -203,14 +199,12 @@ type Release struct {
 
 func (Release) Code() Code            { return CodeRelease }
 func (Release) NumSlots() int         { return 1 }
-func (o Release) Slot(int) uint16     { return SlotOf(o.Name) }
-func (o Release) KeyAt(i int) []byte  { return o.keyAt(XXHash, i) }
 func (o Release) Check(Limits) *Error { return cmp.Or(checkName(o.Name), checkToken(o.Token)) }
 func (o Release) AppendTo(b []byte) []byte {
 	return appendBool(appendUint(appendBytes(b, o.Name), o.Token), o.Broken)
 }
 
-func (o Release) keyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
+func (o Release) KeyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
 
 func (r *reader) release() Op {
 	return Release{Name: r.bytes("name"), Token: r.uint("token"), Broken: r.bool("broken")}

@@ -38,15 +38,13 @@ func (o Fenced) inner() Keyful { return o.Op.(Keyful) }
 
 // NumSlots counts the keys of Op, and a guard for each of them. Guards in the same slot are the same, but to find that out for each one
 // would take long.
-func (o Fenced) NumSlots() int     { return 2 * o.inner().NumSlots() }
-func (o Fenced) Slot(i int) uint16 { return o.inner().Slot(i % o.inner().NumSlots()) }
+func (o Fenced) NumSlots() int { return 2 * o.inner().NumSlots() }
 
 // KeyAt returns the keys of Op, then those of the guards. The slot of the lock has none.
-func (o Fenced) KeyAt(i int) []byte { return o.keyAt(XXHash, i) }
 
-func (o Fenced) keyAt(h Hash, i int) []byte {
+func (o Fenced) KeyAt(h Hash, i int) []byte {
 	if i < o.inner().NumSlots() {
-		return h.KeyAt(o.inner(), i)
+		return o.inner().KeyAt(h, i)
 	}
 	if slot := h.SlotAt(o.inner(), i%o.inner().NumSlots()); slot != h.SlotOf(o.Name) {
 		return guardKey(slot, o.Name)
@@ -154,11 +152,11 @@ type Admit struct {
 	Token  uint64
 }
 
-func (Admit) Code() Code            { return CodeAdmit }
-func (Admit) NumSlots() int         { return 1 }
-func (o Admit) Slot(int) uint16     { return o.OnSlot }
-func (o Admit) KeyAt(int) []byte    { return guardKey(o.OnSlot, o.Name) }
-func (o Admit) Check(Limits) *Error { return cmp.Or(checkName(o.Name), checkToken(o.Token)) }
+func (Admit) Code() Code               { return CodeAdmit }
+func (Admit) NumSlots() int            { return 1 }
+func (o Admit) Slot(int) uint16        { return o.OnSlot }
+func (o Admit) KeyAt(Hash, int) []byte { return guardKey(o.OnSlot, o.Name) }
+func (o Admit) Check(Limits) *Error    { return cmp.Or(checkName(o.Name), checkToken(o.Token)) }
 func (o Admit) AppendTo(b []byte) []byte {
 	return appendUint(appendBytes(appendUint(b, uint64(o.OnSlot)), o.Name), o.Token)
 }

@@ -17,14 +17,14 @@ func TestKeysOfLongFencedOperationsTakeLittle(t *testing.T) {
 	for _, key := range o.guards(XXHash) {
 		guards[string(key)] = true
 	}
-	keys := Keys(o)
+	keys := XXHash.Keys(o)
 	for _, key := range keys {
 		delete(guards, string(key))
 	}
 	if len(guards) > 0 {
 		t.Errorf("%d guards are missing", len(guards))
 	}
-	if n := testing.AllocsPerRun(1, func() { Keys(o); _ = CheckClient(o) }); n > 10*MaxKeys {
+	if n := testing.AllocsPerRun(1, func() { XXHash.Keys(o); _ = CheckClient(o) }); n > 10*MaxKeys {
 		t.Errorf("%.0f allocations for %d keys", n, len(keys))
 	}
 }

@@ -21,12 +21,10 @@ type Take struct {
 // MaxBurst is the maximum time in which a limit becomes full, in µs: 30 days.
 const MaxBurst = MaxLease * 1000
 
-func (Take) Code() Code           { return CodeTake }
-func (Take) NumSlots() int        { return 1 }
-func (o Take) Slot(int) uint16    { return SlotOf(o.Name) }
-func (o Take) KeyAt(i int) []byte { return o.keyAt(XXHash, i) }
+func (Take) Code() Code    { return CodeTake }
+func (Take) NumSlots() int { return 1 }
 
-func (o Take) keyAt(h Hash, _ int) []byte { return AttachedKey(h.SlotOf(o.Name), LimitKind, o.Name) }
+func (o Take) KeyAt(h Hash, _ int) []byte { return AttachedKey(h.SlotOf(o.Name), LimitKind, o.Name) }
 
 func (o Take) Check(Limits) *Error {
 	switch {
@@ -52,7 +50,7 @@ func (r *reader) takeUnits() Op {
 func (o Take) look(v View) (full int64, res Result) {
 	now := v.Now() * 1000
 	full = now
-	if rec, found := v.Lookup(o.keyAt(v.SlotHash(), 0)); found && len(rec.Value) == 8 {
+	if rec, found := v.Lookup(o.KeyAt(v.SlotHash(), 0)); found && len(rec.Value) == 8 {
 		full = max(now, int64(binary.BigEndian.Uint64(rec.Value)))
 	}
 	latest, next := now+o.Interval*o.Burst, full+o.Interval*o.Units
@@ -71,7 +69,7 @@ func (o Take) Apply(s State) Result {
 		return res
 	}
 	rec := Record{Value: words(uint64(full)), Deadline: cmp.Or((full+999)/1000, 1), Protected: true}
-	return store(s, o.keyAt(s.SlotHash(), 0), rec, res)
+	return store(s, o.KeyAt(s.SlotHash(), 0), rec, res)
 }
 
 func (o Take) MayIdle() bool { return true }

@@ -18,11 +18,9 @@ type Place struct {
 	Wait  int64 // how long the answer may take, in ms
 }
 
-func (Place) Code() Code           { return CodePlace }
-func (Place) NumSlots() int        { return 1 }
-func (o Place) Slot(int) uint16    { return SlotOf(o.Name) }
-func (o Place) KeyAt(i int) []byte { return o.keyAt(XXHash, i) }
-func (o Place) Patience() int64    { return o.Wait }
+func (Place) Code() Code        { return CodePlace }
+func (Place) NumSlots() int     { return 1 }
+func (o Place) Patience() int64 { return o.Wait }
 func (o Place) Check(Limits) *Error {
 	return cmp.Or(checkName(o.Name), checkToken(o.Token), checkWait(o.Wait))
 }
@@ -30,7 +28,7 @@ func (o Place) AppendTo(b []byte) []byte {
 	return appendInt(appendUint(appendBytes(b, o.Name), o.Token), o.Wait)
 }
 
-func (o Place) keyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
+func (o Place) KeyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
 
 func (r *reader) place() Op {
 	return Place{Name: r.bytes("name"), Token: r.uint("token"), Wait: r.int("wait")}
@@ -54,14 +52,14 @@ func (o Place) Read(v View) Result {
 const passing = 5
 
 // Awaits: a lease that ends needs somebody who looks.
-func (o Place) Awaits(res *Result) (c Change, most int64, waits bool) {
+func (o Place) Awaits(h Hash, res *Result) (c Change, most int64, waits bool) {
 	if !res.Found || res.Number == 0 {
 		return Change{}, 0, false
 	}
 	if res.TTL > 0 {
 		most = res.TTL + passing*(res.Number-1)
 	}
-	return Change{Key: LockKey(o.Name), Token: o.Token}, most, true
+	return Change{Key: h.lockKey(o.Name), Token: o.Token}, most, true
 }
 
 // Held makes sure that a token holds a lock. Otherwise it fails with KindFenced, and with it the transaction
@@ -73,13 +71,11 @@ type Held struct {
 
 func (Held) Code() Code                 { return CodeHeld }
 func (Held) NumSlots() int              { return 1 }
-func (o Held) Slot(int) uint16          { return SlotOf(o.Name) }
-func (o Held) KeyAt(i int) []byte       { return o.keyAt(XXHash, i) }
 func (o Held) Check(Limits) *Error      { return cmp.Or(checkName(o.Name), checkToken(o.Token)) }
 func (o Held) AppendTo(b []byte) []byte { return appendUint(appendBytes(b, o.Name), o.Token) }
 func (r *reader) held() Op              { return Held{Name: r.bytes("name"), Token: r.uint("token")} }
 
-func (o Held) keyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
+func (o Held) KeyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
 
 func (o Held) Read(v View) Result {
 	l := readLock(v, v.SlotHash().lockKey(o.Name))
@@ -100,15 +96,13 @@ type Holder struct {
 
 func (Holder) Code() Code            { return CodeHolder }
 func (Holder) NumSlots() int         { return 1 }
-func (o Holder) Slot(int) uint16     { return SlotOf(o.Name) }
-func (o Holder) KeyAt(i int) []byte  { return o.keyAt(XXHash, i) }
 func (o Holder) Patience() int64     { return o.Wait }
 func (o Holder) Check(Limits) *Error { return cmp.Or(checkName(o.Name), checkWait(o.Wait)) }
 func (o Holder) AppendTo(b []byte) []byte {
 	return appendInt(appendUint(appendBytes(b, o.Name), o.Known), o.Wait)
 }
 
-func (o Holder) keyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
+func (o Holder) KeyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
 
 func (r *reader) holder() Op {
 	return Holder{Name: r.bytes("name"), Known: r.uint("known"), Wait: r.int("wait")}
@@ -128,11 +122,11 @@ func (o Holder) Read(v View) Result {
 // was elected, see [Lead].
 const leastLook = 50
 
-func (o Holder) Awaits(res *Result) (c Change, most int64, waits bool) {
+func (o Holder) Awaits(h Hash, res *Result) (c Change, most int64, waits bool) {
 	if most = res.TTL; most > 0 {
 		most = max(most, leastLook)
 	}
-	return Change{Key: LockKey(o.Name)}, most, res.Version == o.Known
+	return Change{Key: h.lockKey(o.Name)}, most, res.Version == o.Known
 }
 
 // ShowLock tells who holds a lock and who waits for it. Result: Items, the first MaxKeys of them: Key is the
@@ -142,13 +136,11 @@ type ShowLock struct{ Name []byte }
 
 func (ShowLock) Code() Code                 { return CodeShowLock }
 func (ShowLock) NumSlots() int              { return 1 }
-func (o ShowLock) Slot(int) uint16          { return SlotOf(o.Name) }
-func (o ShowLock) KeyAt(i int) []byte       { return o.keyAt(XXHash, i) }
 func (o ShowLock) Check(Limits) *Error      { return checkName(o.Name) }
 func (o ShowLock) AppendTo(b []byte) []byte { return appendBytes(b, o.Name) }
 func (r *reader) showLock() Op              { return ShowLock{Name: r.bytes("name")} }
 
-func (o ShowLock) keyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
+func (o ShowLock) KeyAt(h Hash, _ int) []byte { return h.lockKey(o.Name) }
 
 func (o ShowLock) Read(v View) Result {
 	l, g := readLock(v, v.SlotHash().lockKey(o.Name)), graceOf(v)

@@ -7,7 +7,7 @@ import "testing"
 func TestAnEndedLeaseIsNotAskedForAllTheTime(t *testing.T) {
 	t.Parallel()
 	for ttl, want := range map[int64]int64{0: 0, 1: leastLook, 1000: 1000} {
-		if _, most, waits := (Holder{Known: 7}).Awaits(&Result{Found: true, Version: 7, TTL: ttl}); most != want || !waits {
+		if _, most, waits := (Holder{Known: 7}).Awaits(XXHash, &Result{Found: true, Version: 7, TTL: ttl}); most != want || !waits {
 			t.Errorf("a lease that lasts %d ms is looked at after %d ms, %v; want %d", ttl, most, waits, want)
 		}
 	}

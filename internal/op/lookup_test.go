@@ -24,11 +24,11 @@ func TestLookupsAreGetsThatAnybodyAnswers(t *testing.T) {
 		_, gets := req.Op.(Get)
 		levels := (req.Level == Local || req.Level == Fresh) && req.Bound == 0 || req.Level == Session
 		want := gets && levels && len(key) > 0
-		got, ok := DecodeLookup(req.AppendTo(nil))
+		got, ok := XXHash.DecodeLookup(req.AppendTo(nil))
 		if ok != want {
 			t.Fatalf("%+v: is a lookup %v, want %v", req, ok, want)
 		}
-		if ok && (!bytes.Equal(got.Key, key) || got.Epoch != req.Epoch || got.Bound != req.Bound || got.Fresh != (req.Level == Fresh) || got.Slot != SlotOf(key)) {
+		if ok && (!bytes.Equal(got.Key, key) || got.Epoch != req.Epoch || got.Bound != req.Bound || got.Fresh != (req.Level == Fresh) || got.Slot != XXHash.SlotOf(key)) {
 			t.Fatalf("%+v is read as %+v", req, got)
 		}
 	})
@@ -45,7 +45,7 @@ func FuzzLookup(f *testing.F) {
 	f.Add(append(get.AppendTo(nil), 0))
 	f.Add([]byte("\x94\x00\x00\x00\x94\x00\x00\x00\x92\x01\xa1k"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		l, ok := DecodeLookup(b)
+		l, ok := XXHash.DecodeLookup(b)
 		if !ok {
 			return
 		}

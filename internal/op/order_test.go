@@ -269,7 +269,7 @@ func TestDecodingRefusesMalformedTransactions(t *testing.T) {
 
 func TestRoutesOfATransaction(t *testing.T) {
 	t.Parallel()
-	at := func(k string) uint16 { return op.SlotOf([]byte(k)) }
+	at := func(k string) uint16 { return op.XXHash.SlotOf([]byte(k)) }
 	o := op.Txn{
 		Compares: []op.Compare{{Key: []byte("a")}},
 		Then:     []op.Op{op.Set{Key: []byte("b")}, op.Get{Key: []byte("c")}},
@@ -277,7 +277,7 @@ func TestRoutesOfATransaction(t *testing.T) {
 	}
 	var got []uint16
 	for i := range o.NumSlots() {
-		got = append(got, o.Slot(i))
+		got = append(got, op.XXHash.SlotAt(o, i))
 	}
 	if want := []uint16{at("a"), at("b"), at("c"), at("d")}; !reflect.DeepEqual(got, want) {
 		t.Errorf("slots %d, want %d", got, want)

@@ -71,13 +71,11 @@ func ExpireAfter(ms int64) int64 {
 // EventID returns the id of an event.
 func EventID(slot uint16, number uint64) string { return fmt.Sprintf("%d-%d", slot, number) }
 
-func (Emit) Code() Code           { return CodeEmit }
-func (Emit) NumSlots() int        { return 1 }
-func (o Emit) Slot(int) uint16    { return SlotOf(o.Key) }
-func (o Emit) KeyAt(i int) []byte { return o.keyAt(XXHash, i) }
-func (o Emit) valueBytes() int    { return len(o.Key) + len(o.Body) }
+func (Emit) Code() Code        { return CodeEmit }
+func (Emit) NumSlots() int     { return 1 }
+func (o Emit) valueBytes() int { return len(o.Key) + len(o.Body) }
 
-func (o Emit) keyAt(h Hash, _ int) []byte { return outboxKey(h.SlotOf(o.Key), o.Outbox) }
+func (o Emit) KeyAt(h Hash, _ int) []byte { return outboxKey(h.SlotOf(o.Key), o.Outbox) }
 
 func (o Emit) Check(l Limits) *Error {
 	if len(o.Body) > l.MaxValue {

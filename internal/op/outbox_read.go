@@ -219,7 +219,7 @@ func DecodeEventParts(detail []byte) (parts []EventPart, err error) {
 const lookAgain = 1000
 
 // Awaits: an event changes its part, of which waiters know only the outbox.
-func (o ReadEvents) Awaits(res *Result) (c Change, most int64, waits bool) {
+func (o ReadEvents) Awaits(h Hash, res *Result) (c Change, most int64, waits bool) {
 	if res.TTL > 0 {
 		most = min(res.TTL, lookAgain)
 	}

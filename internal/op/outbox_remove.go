@@ -15,7 +15,7 @@ func (o OutboxParts) NumSlots() int     { return int(o.Last) - int(o.First) + 1 
 func (o OutboxParts) Slot(i int) uint16 { return o.First + uint16(i) }
 
 // KeyAt is not the key of the part, so that transactions which emit events delay no removal.
-func (o OutboxParts) KeyAt(i int) []byte { return readerKey(o.Slot(i), o.Outbox, nil) }
+func (o OutboxParts) KeyAt(_ Hash, i int) []byte { return readerKey(o.Slot(i), o.Outbox, nil) }
 
 func (o OutboxParts) check() *Error {
 	if o.First > o.Last || o.Last >= Slots || o.NumSlots() > MaxKeys {

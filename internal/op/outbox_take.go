@@ -40,10 +40,12 @@ type EventReader struct {
 	Done     bool   // the part is given back, unless there is an event from Next on
 }
 
-func (TakeEvents) Code() Code           { return CodeTakeEvents }
-func (o TakeEvents) NumSlots() int      { return len(o.Parts) }
-func (o TakeEvents) Slot(i int) uint16  { return o.Parts[i].OnSlot }
-func (o TakeEvents) KeyAt(i int) []byte { return readerKey(o.Parts[i].OnSlot, o.Outbox, o.Group) }
+func (TakeEvents) Code() Code          { return CodeTakeEvents }
+func (o TakeEvents) NumSlots() int     { return len(o.Parts) }
+func (o TakeEvents) Slot(i int) uint16 { return o.Parts[i].OnSlot }
+func (o TakeEvents) KeyAt(_ Hash, i int) []byte {
+	return readerKey(o.Parts[i].OnSlot, o.Outbox, o.Group)
+}
 
 func (o TakeEvents) Check(Limits) *Error {
 	if len(o.Parts) == 0 || len(o.Parts) > MaxKeys {

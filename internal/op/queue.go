@@ -22,8 +22,6 @@ type AwaitJob struct {
 
 func (AwaitJob) Code() Code            { return CodeAwaitJob }
 func (AwaitJob) NumSlots() int         { return 1 }
-func (o AwaitJob) Slot(int) uint16     { return SlotOf(o.Name) }
-func (o AwaitJob) KeyAt(i int) []byte  { return o.keyAt(XXHash, i) }
 func (o AwaitJob) Patience() int64     { return o.Wait }
 func (o AwaitJob) Check(Limits) *Error { return cmp.Or(checkName(o.Name), checkWait(o.Wait)) }
 func (o AwaitJob) AppendTo(b []byte) []byte {
@@ -31,7 +29,7 @@ func (o AwaitJob) AppendTo(b []byte) []byte {
 }
 func (r *reader) awaitJob() Op { return AwaitJob{Name: r.bytes("name"), Wait: r.int("wait")} }
 
-func (o AwaitJob) keyAt(h Hash, _ int) []byte { return h.QueueKey(o.Name) }
+func (o AwaitJob) KeyAt(h Hash, _ int) []byte { return h.QueueKey(o.Name) }
 
 func (o AwaitJob) Read(v View) Result {
 	t, _, err := collectionAt(v, v.SlotHash().QueueKey(o.Name), collection.Queue, 0)
@@ -43,8 +41,8 @@ func (o AwaitJob) Read(v View) Result {
 }
 
 // Awaits: a job whose time comes changes nothing in the queue.
-func (o AwaitJob) Awaits(res *Result) (c Change, most int64, waits bool) {
-	return Change{Key: QueueKey(o.Name)}, res.TTL, !res.Found
+func (o AwaitJob) Awaits(h Hash, res *Result) (c Change, most int64, waits bool) {
+	return Change{Key: h.QueueKey(o.Name)}, res.TTL, !res.Found
 }
 
 // queueItem is what a scan of queues tells of one: its name and its status.

@@ -212,7 +212,7 @@ func checkNamed(o Op) *Error {
 	case Adopt: // copies of what nodes have written
 		return nil
 	case Element, Elements, Delete: // Check lets commands on queues name queues, and no others
-		if KindOf(XXHash.KeyAt(o.(Keyful), 0)) == QueueKind {
+		if KindOf(o.(Keyful).KeyAt(XXHash, 0)) == QueueKind {
 			return nil
 		}
 	}

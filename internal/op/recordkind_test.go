@@ -9,7 +9,7 @@ func TestAttachedRecordStandsInTheSlotThatItsKeyNames(t *testing.T) {
 	t.Parallel()
 	for _, slot := range []uint16{0, 1, 255, 256, Slots - 1} {
 		key := AttachedKey(slot, AnswerKind, []byte("{tag}name"))
-		if got := SlotOf(key); got != slot {
+		if got := XXHash.SlotOf(key); got != slot {
 			t.Errorf("slot %d, want %d", got, slot)
 		}
 		if KindOf(key) != AnswerKind {

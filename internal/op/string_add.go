@@ -24,11 +24,10 @@ type Add struct {
 	Cond  Cond
 }
 
-func (Add) Code() Code         { return CodeAdd }
-func (Add) NumSlots() int      { return 1 }
-func (o Add) Slot(int) uint16  { return SlotOf(o.Key) }
-func (o Add) KeyAt(int) []byte { return o.Key }
-func (o Add) valueBytes() int  { return len(o.Cond.Value) }
+func (Add) Code() Code               { return CodeAdd }
+func (Add) NumSlots() int            { return 1 }
+func (o Add) KeyAt(Hash, int) []byte { return o.Key }
+func (o Add) valueBytes() int        { return len(o.Cond.Value) }
 
 func (o Add) Check(l Limits) *Error {
 	if err := l.CheckKey(o.Key); err != nil {

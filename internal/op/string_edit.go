@@ -25,10 +25,9 @@ const (
 	maxExtents = 1 << 20
 )
 
-func (Edit) Code() Code         { return CodeEdit }
-func (Edit) NumSlots() int      { return 1 }
-func (o Edit) Slot(int) uint16  { return SlotOf(o.Key) }
-func (o Edit) KeyAt(int) []byte { return o.Key }
+func (Edit) Code() Code               { return CodeEdit }
+func (Edit) NumSlots() int            { return 1 }
+func (o Edit) KeyAt(Hash, int) []byte { return o.Key }
 
 func (o Edit) valueBytes() (n int) {
 	for _, x := range o.Extents {

@@ -7,11 +7,10 @@ type GetRange struct {
 	Start, End int64
 }
 
-func (GetRange) Code() Code              { return CodeGetRange }
-func (GetRange) NumSlots() int           { return 1 }
-func (o GetRange) Slot(int) uint16       { return SlotOf(o.Key) }
-func (o GetRange) KeyAt(int) []byte      { return o.Key }
-func (o GetRange) Check(l Limits) *Error { return l.CheckKey(o.Key) }
+func (GetRange) Code() Code               { return CodeGetRange }
+func (GetRange) NumSlots() int            { return 1 }
+func (o GetRange) KeyAt(Hash, int) []byte { return o.Key }
+func (o GetRange) Check(l Limits) *Error  { return l.CheckKey(o.Key) }
 
 func (o GetRange) AppendTo(b []byte) []byte {
 	return appendInt(appendInt(appendBytes(b, o.Key), o.Start), o.End)

@@ -21,11 +21,10 @@ type Splice struct {
 // AtEnd is the position of a part that is appended.
 const AtEnd = -1
 
-func (Splice) Code() Code         { return CodeSplice }
-func (Splice) NumSlots() int      { return 1 }
-func (o Splice) Slot(int) uint16  { return SlotOf(o.Key) }
-func (o Splice) KeyAt(int) []byte { return o.Key }
-func (o Splice) valueBytes() int  { return len(o.Part) + len(o.Mask) }
+func (Splice) Code() Code               { return CodeSplice }
+func (Splice) NumSlots() int            { return 1 }
+func (o Splice) KeyAt(Hash, int) []byte { return o.Key }
+func (o Splice) valueBytes() int        { return len(o.Part) + len(o.Mask) }
 
 func (o Splice) Check(l Limits) *Error {
 	switch err := l.CheckKey(o.Key); {

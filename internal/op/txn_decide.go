@@ -18,22 +18,15 @@ func (Decide) Code() Code      { return CodeDecide }
 func (o Decide) part() Txn     { return Txn{Compares: o.Compares, Then: o.Ops} }
 func (o Decide) NumSlots() int { return 1 + o.part().NumSlots() }
 
-// Slot returns the home slot, then those of the group's own part.
-func (o Decide) Slot(i int) uint16 {
-	if i == 0 {
-		return o.Attempt.Home
-	}
-	return o.part().Slot(i - 1)
-}
+func (o Decide) Slot(int) uint16 { return o.Attempt.Home }
 
 // KeyAt returns the keys of the group's own part. The home slot comes without one.
-func (o Decide) KeyAt(i int) []byte { return o.keyAt(XXHash, i) }
 
-func (o Decide) keyAt(h Hash, i int) []byte {
+func (o Decide) KeyAt(h Hash, i int) []byte {
 	if i == 0 {
 		return nil
 	}
-	return o.part().keyAt(h, i-1)
+	return o.part().KeyAt(h, i-1)
 }
 
 // lacks: a commit writes the group's own part, so it needs room on the disk.

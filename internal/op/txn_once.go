@@ -39,16 +39,13 @@ func (o Once) Code() Code {
 	return CodeOnce
 }
 
-func (o Once) NumSlots() int     { return 1 + o.Txn.NumSlots() }
-func (o Once) Slot(i int) uint16 { return SlotOf(o.KeyAt(i)) }
+func (o Once) NumSlots() int { return 1 + o.Txn.NumSlots() }
 
-func (o Once) KeyAt(i int) []byte { return o.keyAt(XXHash, i) }
-
-func (o Once) keyAt(h Hash, i int) []byte {
+func (o Once) KeyAt(h Hash, i int) []byte {
 	if i == 0 {
 		return o.Key
 	}
-	return o.Txn.keyAt(h, i-1)
+	return o.Txn.KeyAt(h, i-1)
 }
 
 // Check refuses what the transaction may not be, a Key that is part of it, and an answer

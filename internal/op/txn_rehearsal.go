@@ -125,7 +125,7 @@ func (u *lastUses) isLast(i int) bool {
 	return u.byKey[string(u.keyAt(i))] == i
 }
 
-func (u *lastUses) keyAt(i int) []byte { return u.hash.KeyAt(u.ops[i].(Keyful), 0) }
+func (u *lastUses) keyAt(i int) []byte { return u.ops[i].(Keyful).KeyAt(u.hash, 0) }
 
 func errAnswerTooLarge() *Error {
 	return Invalid("txn", "its answer would exceed %d bytes; read fewer values", MaxPayload)

@@ -64,7 +64,7 @@ func TestEvictionSaysUnknownOnlyOfWrites(t *testing.T) {
 		s, address := startServer(t, ServerConfig{Node: node, Memory: memory, CommandTimeout: time.Minute})
 		node.setHold(func(req op.Request) bool {
 			o, hasKey := req.Op.(op.Keyful)
-			return hasKey && string(o.KeyAt(0)) == "k"
+			return hasKey && string(o.KeyAt(op.XXHash, 0)) == "k"
 		})
 		c := dial(t, address)
 		if _, err := io.WriteString(c.conn, sent); err != nil {

@@ -31,7 +31,7 @@ func TestAWriteFollowsItsKeyWhileItOpensASession(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.Epoch, m.Slots[op.SlotOf([]byte("k"))] = 2, m.Groups[1].ID
+		m.Epoch, m.Slots[op.XXHash.SlotOf([]byte("k"))] = 2, m.Groups[1].ID
 		time.AfterFunc(time.Millisecond, func() { c.install(m) })
 		if err := set(t.Context(), c); err != nil {
 			t.Error(err)
@@ -71,7 +71,7 @@ func TestASessionReadOfANewGroupAsksForTheSplit(t *testing.T) {
 		s := newStage(t)
 		get := op.Get{Key: []byte("k")}
 		s.cluster.Groups = append(s.cluster.Groups, placement.Group{ID: 9, Replicas: s.cluster.Groups[0].Replicas, Parent: 1, Since: split})
-		s.cluster.Slots[get.Slot(0)] = 9
+		s.cluster.Slots[op.XXHash.SlotAt(get, 0)] = 9
 		s.answer = func(_ context.Context, _ string, req *op.Request) (op.Result, error) {
 			if req.Bound != split {
 				t.Errorf("the read asks for index %d, want %d", req.Bound, split)

@@ -26,7 +26,7 @@ func TestManyKeysAreSplitAnewByANewMap(t *testing.T) {
 			defer s.mu.Unlock()
 			o := req.Op.(op.MSet)
 			for i := range o.Pairs {
-				if m.GroupOf(o.Slot(i)) != m.GroupOf(o.Slot(0)) {
+				if m.GroupOf(op.XXHash.SlotAt(o, i)) != m.GroupOf(op.XXHash.SlotAt(o, 0)) {
 					return op.Fail(&op.Error{Kind: op.KindWrongNode, Message: "the slots belong to several groups", Epoch: m.Epoch}), nil
 				}
 			}

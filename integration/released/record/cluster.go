@@ -115,7 +115,7 @@ func (c *cluster) tag(ctx context.Context, id string) string {
 	third := map[string]int{"n3": 0, "n2": 1, "n1": 2}[id]
 	for i := range 100_000 {
 		tag := fmt.Sprintf("{%d}", i)
-		slot := op.SlotOf([]byte(tag))
+		slot := op.XXHash.SlotOf([]byte(tag))
 		for _, group := range m.Replicas(id) {
 			if m.GroupOf(slot) == group && int(slot)*3/op.Slots == third {
 				return tag

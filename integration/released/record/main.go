@@ -119,7 +119,7 @@ func recordRestore(ctx context.Context, c *cluster, path string) {
 		for _, node := range released.Nodes() {
 			key := []byte(released.Coming + c.tag(ctx, node) + part)
 			record := op.Adopted{Key: key, Record: op.Record{Value: []byte(part), Version: version}}
-			check(direct.Of(c.client).Refill(ctx, op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{record}}}))
+			check(direct.Of(c.client).Refill(ctx, op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: op.XXHash.SlotOf(key), Records: []op.Adopted{record}}}))
 		}
 	}
 	refill("snapshot", 1)

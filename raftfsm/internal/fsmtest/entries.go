@@ -86,7 +86,7 @@ func Fill(t testing.TB, f *raftfsm.FSM, n, size int) {
 // Draft stores a value in parts, and returns the transaction that gives it to key.
 func Draft(t *testing.T, f *raftfsm.FSM, now int64, key string, value []byte) op.Txn {
 	t.Helper()
-	o := op.DraftString{OnSlot: op.SlotOf([]byte(key)), Length: int64(len(value))}
+	o := op.DraftString{OnSlot: op.XXHash.SlotOf([]byte(key)), Length: int64(len(value))}
 	for part := range slices.Chunk(value, 3*StringPage) {
 		o.Part = part
 		res := Do(t, f, now, o)[0]

@@ -22,7 +22,7 @@ func Cost(key, value string) int64 { return lru.Cost(len(key), len(value)) }
 // Refill puts a record with version 7 into the records that a restore is bringing.
 func Refill(restore uint64, key, value string) op.Refill {
 	r := op.Adopted{Key: []byte(key), Record: op.Record{Value: []byte(value), Version: 7}}
-	return op.Refill{Restore: restore, Adopt: op.Adopt{OnSlot: op.SlotOf(r.Key), Records: []op.Adopted{r}}}
+	return op.Refill{Restore: restore, Adopt: op.Adopt{OnSlot: op.XXHash.SlotOf(r.Key), Records: []op.Adopted{r}}}
 }
 
 // TestDictionaries are two for database 0, and one for database 1. The i-th is that of the i-th model.
@@ -60,7 +60,7 @@ func FlushOf(databases uint16, limit int) op.Flush {
 	return op.Flush{Slots: []uint16{op.Slots - 1}, Databases: databases, Limit: limit}
 }
 
-func KeyOf(w op.Write) []byte { return w.(op.Keyful).KeyAt(0) }
+func KeyOf(w op.Write) []byte { return w.(op.Keyful).KeyAt(op.XXHash, 0) }
 
 func OnceOf(txn op.Txn) op.Once {
 	return op.Once{Key: op.AttachedKey(0, op.AnswerKind, []byte("once")), Mark: bytes.Repeat([]byte{7}, op.MarkSize), TTL: 1000, Txn: txn}
@@ -94,7 +94,7 @@ func Element(key, line string, more ...string) op.Element {
 }
 
 func QueueCommand(name string, args ...[]byte) op.Element {
-	return op.Element{Key: op.QueueKey([]byte("q")), Name: []byte("queue|" + name), Args: args, Seed: 7}
+	return op.Element{Key: op.XXHash.QueueKey([]byte("q")), Name: []byte("queue|" + name), Args: args, Seed: 7}
 }
 
 func Kilo(prefix string, i int) op.Set { return Set(fmt.Sprint(prefix, i), strings.Repeat("v", 1000)) }

@@ -175,7 +175,7 @@ func TestASnapshotHasRulesAndARestoreUnderWay(t *testing.T) {
 	f, key := Limited(1), []byte("cache:1")
 	settings := WithRules(8<<20, rule.NoEviction, rule.Rule{Prefix: "cache:", Evict: "lru"}).Settings
 	Do(t, f, 1, op.Configure{Settings: AtLevel(op.Routine, settings)}, // later levels take no snapshot during a restore
-		op.Refill{Restore: 5, Adopt: op.Adopt{OnSlot: op.SlotOf(key), Records: []op.Adopted{{Key: key, Record: op.Record{Version: 1}}}}})
+		op.Refill{Restore: 5, Adopt: op.Adopt{OnSlot: op.XXHash.SlotOf(key), Records: []op.Adopted{{Key: key, Record: op.Record{Version: 1}}}}})
 	other := Restored(t, Persist(t, TakeSnapshot(t, f)))
 	for _, o := range []op.Write{op.Suspend{Restore: 5}, op.EndRestore{Restore: 5, Done: true, FreshIDs: true}, op.Sweep{Limit: 9}} {
 		Do(t, f, 2, o)

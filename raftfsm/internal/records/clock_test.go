@@ -30,7 +30,7 @@ func timedState(t *testing.T, ahead int64) *raftfsm.FSM {
 	writes := []op.Write{
 		op.Lead{}, op.OpenSession{TTL: 60_000}, Set("lasting", "v"), op.Set{Key: name, TTL: 5000},
 		op.Acquire{Name: name, Units: 1, Of: 1, TTL: 5000}, op.Take{Name: name, Units: 9, Interval: 1e6, Burst: 10}, Emit("k", name, 60_000),
-		op.TakeEvents{Outbox: Orders, Group: name, Parts: []op.EventReader{{OnSlot: op.SlotOf([]byte("k")), Lease: 5000}}},
+		op.TakeEvents{Outbox: Orders, Group: name, Parts: []op.EventReader{{OnSlot: op.XXHash.SlotOf([]byte("k")), Lease: 5000}}},
 		elementIn("rpush list a b"), op.Expire{Key: []byte("list"), TTL: 60_000},
 		op.Pop{Element: elementIn("lpop list"), Delivery: make([]byte, op.DeliverySize)},
 		elementIn("hset small a 1"), elementIn("xgroup|create stream g 0 mkstream"),

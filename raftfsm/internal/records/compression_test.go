@@ -98,9 +98,9 @@ func TestOnlyALeaderCompresses(t *testing.T) {
 // damage breaks the frame of a compressed value in memory.
 func damage(f *raftfsm.FSM, key string) {
 	cache := CacheOf(f.State())
-	it, _ := cache.Get(op.SlotOf([]byte(key)), []byte(key))
+	it, _ := cache.Get(op.XXHash.SlotOf([]byte(key)), []byte(key))
 	it.Value = bytes.Clone(it.Value[:len(it.Value)-3])
-	cache.Put(op.SlotOf([]byte(key)), []byte(key), it)
+	cache.Put(op.XXHash.SlotOf([]byte(key)), []byte(key), it)
 }
 
 func TestADamagedValueIsADamagedReplica(t *testing.T) {
@@ -119,7 +119,7 @@ func TestADamagedValueIsADamagedReplica(t *testing.T) {
 		Do(t, f, 1, op.Expire{Key: key, TTL: 1000}, op.Set{Key: key, Cond: op.Cond{Kind: op.CondAbsent}})
 
 		var lookups raftfsm.Lookups
-		lookups.Add(f, &op.Lookup{Slot: op.SlotOf(key), Key: key}, nil)
+		lookups.Add(f, &op.Lookup{Slot: op.XXHash.SlotOf(key), Key: key}, nil)
 		answered := lookups.Read(1, func(int, *op.Result) bool { return true })
 		shown, _ := f.View(key, 1, nil, func(v op.View) { v.Lookup(key) })
 		if res := Get(f, "k", 1); !res.Err.Is(op.ErrUnavailable) || answered > 0 || shown || reports != 2 {

@@ -23,7 +23,7 @@ func TestEventNamesSpareACollectionThatExpiresWhileItIsPrepared(t *testing.T) {
 	Do(t, f, 1, op.Expire{Key: key, TTL: 10})
 
 	attempt := AttemptOf(1, 1)
-	names := op.EventNames{Key: key, Changed: true}.Attach(0)
+	names := op.XXHash.AttachNames(op.EventNames{Key: key, Changed: true}, 0)
 	Do(t, f, 2, op.Prepare{Attempt: attempt, Ops: []op.Op{names, push, op.Expire{Key: key}}})
 	Do(t, f, 20, op.Finish{Attempt: attempt, Commit: true})
 	SweepAll(t, f)

@@ -41,7 +41,7 @@ func TestOnlyHashesWithExpiringFieldsAreIndexed(t *testing.T) {
 			root, _ := v.Lookup(key)
 			want := op.FirstFieldDeadline(v, key, root) != 0
 			index := f.State().Records().FieldIndex()
-			if index.Empty() == want || want && !index.InSlot(op.SlotOf(key)) {
+			if index.Empty() == want || want && !index.InSlot(op.XXHash.SlotOf(key)) {
 				t.Fatalf("step %d: a field expires: %v; the index is empty: %v", step, want, index.Empty())
 			}
 		})

@@ -25,7 +25,7 @@ func answersOf(t *testing.T, f *raftfsm.FSM, other []byte) map[string][]byte {
 	res, _ = f.ReadInto(make([]byte, 1, 64), op.Get{Key: key}, 0, nil)
 	answers["get into memory"] = res.Value
 	answers["get of many"] = Read(f, op.MGet{Keys: [][]byte{[]byte("{s}b"), key}}, 0, nil).Items[1].Value
-	scan := op.Scan{Cursor: op.ScanCursor(op.SlotOf(key), nil), Last: op.SlotOf(key), Prefix: key, Limit: 10, Values: true}
+	scan := op.Scan{Cursor: op.ScanCursor(op.XXHash.SlotOf(key), nil), Last: op.XXHash.SlotOf(key), Prefix: key, Limit: 10, Values: true}
 	answers["scan"] = Read(f, scan, 0, nil).Items[0].Value
 	refused := op.Set{Key: key, Value: other, Cond: op.Cond{Kind: op.CondAbsent, Show: true}}
 	results := Do(t, f, 0, refused, op.Txn{Then: []op.Op{op.Get{Key: key}, op.Set{Key: key, Value: other}, op.Get{Key: key}}})

@@ -25,7 +25,7 @@ func keysOfFewSlots(n, slots int) [][]byte {
 	keys := make([][]byte, 0, n)
 	for i := uint64(0); len(keys) < n; i++ {
 		key := binary.BigEndian.AppendUint64([]byte("key-0000"), i)
-		if int(op.SlotOf(key)) < slots {
+		if int(op.XXHash.SlotOf(key)) < slots {
 			keys = append(keys, key)
 		}
 	}

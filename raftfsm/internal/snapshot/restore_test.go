@@ -119,7 +119,7 @@ func TestRestoreRefusesWhatNoStateWrites(t *testing.T) {
 	t.Parallel()
 	f := NewFSM()
 	Do(t, f, 0, Set("a", "1"), Set("b", "2"))
-	slotA, slotB := op.SlotOf([]byte("a")), op.SlotOf([]byte("b"))
+	slotA, slotB := op.XXHash.SlotOf([]byte("a")), op.XXHash.SlotOf([]byte("b"))
 	a, b := BlockOf(f.State(), slotA), BlockOf(f.State(), slotB)
 	if slotA > slotB {
 		a, b = b, a

@@ -80,7 +80,7 @@ func TestPiecesAreOfTheSnapshotsMoment(t *testing.T) {
 			ttl := int64(i % 3 * 1000)
 			Do(t, f, 0, op.Set{Key: fmt.Appendf(nil, "{s}%d", i), Value: bytes.Repeat([]byte{byte(i)}, 500+i), TTL: ttl, Protect: i%5 == 0})
 		}
-		slot := op.SlotOf([]byte("{s}"))
+		slot := op.XXHash.SlotOf([]byte("{s}"))
 		want := BlockOf(f.State(), slot)
 		version := f.State().LastVersion(slot)
 		snap := TakeSnapshot(t, f).(*snapshot.Snapshot)
@@ -244,10 +244,10 @@ func TestPersistCancelsTheSink(t *testing.T) {
 	}{
 		{"when it cannot be written", func(f *raftfsm.FSM, s *Sink) { s.Fail = full }, "disk full"},
 		{"when the digest differs from the records", func(f *raftfsm.FSM, s *Sink) {
-			records.NewLoader(f.State().Records(), lru.Stamps{}).SetVersion(op.SlotOf([]byte("a")), 99)
+			records.NewLoader(f.State().Records(), lru.Stamps{}).SetVersion(op.XXHash.SlotOf([]byte("a")), 99)
 		}, "digest"},
 		{"when a value was changed in place", func(f *raftfsm.FSM, s *Sink) {
-			it, _ := CacheOf(f.State()).Get(op.SlotOf([]byte("a")), []byte("a"))
+			it, _ := CacheOf(f.State()).Get(op.XXHash.SlotOf([]byte("a")), []byte("a"))
 			it.Value[0]++
 		}, "digest"},
 		{"when an answer was changed in place", func(f *raftfsm.FSM, s *Sink) {
@@ -262,7 +262,7 @@ func TestPersistCancelsTheSink(t *testing.T) {
 			*x = sessions.Session{} // so the table goes on counting its bytes
 			f.State().Sessions().End(x)
 		}, "sessions"},
-		{"when a counter went back", func(f *raftfsm.FSM, s *Sink) { f.State().Records().Versions()[op.SlotOf([]byte("a"))]-- }, "over the slot's counter"},
+		{"when a counter went back", func(f *raftfsm.FSM, s *Sink) { f.State().Records().Versions()[op.XXHash.SlotOf([]byte("a"))]-- }, "over the slot's counter"},
 	}
 	for _, test := range tests {
 		t.Run(test.behaviour, func(t *testing.T) {

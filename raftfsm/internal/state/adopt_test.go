@@ -11,7 +11,7 @@ import (
 func TestAWrongGuardFromABackupDoesNotHaltTheGroup(t *testing.T) {
 	t.Parallel()
 	f, key := NewFSM(), []byte("key")
-	slot := op.SlotOf(key)
+	slot := op.XXHash.SlotOf(key)
 	guard := op.Adopted{Key: op.AttachedKey(slot, op.GuardKind, LockName), Record: op.Record{Value: []byte("bad"), Version: 1, Protected: true}}
 	if res := Do(t, f, 1000, op.Adopt{OnSlot: slot, Records: []op.Adopted{guard}})[0]; res.Err != nil {
 		t.Fatal(res.Err)

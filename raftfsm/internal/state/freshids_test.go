@@ -142,7 +142,7 @@ func TestJobNumbersDifferAfterSeriesOfRestores(t *testing.T) {
 // allEvents reads the events of the key k page by page, as a consumer does.
 func allEvents(t Failer, f *raftfsm.FSM, now int64) (bodies []string) {
 	t.Helper()
-	slot := op.SlotOf([]byte("k"))
+	slot := op.XXHash.SlotOf([]byte("k"))
 	for ask := (op.ReadEvents{Outbox: Orders, First: slot, Last: slot, From: slot, Limit: 2}); ; {
 		parts, err := op.DecodeEventParts(Read(f, ask, now, nil).Detail)
 		if err != nil || len(parts) == 0 {

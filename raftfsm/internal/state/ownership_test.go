@@ -13,7 +13,7 @@ import (
 // TestReplicasSweepTheSameRecordsAfterASplit, also if one of them comes from a snapshot, and so has another layout in memory.
 func TestReplicasSweepTheSameRecordsAfterASplit(t *testing.T) {
 	t.Parallel()
-	f, slot := Configured(t, 1<<40, true), op.SlotOf([]byte("{a}"))
+	f, slot := Configured(t, 1<<40, true), op.XXHash.SlotOf([]byte("{a}"))
 	for i := range 100 {
 		Do(t, f, 1, Set(fmt.Sprint("{a}", i), "1"))
 	}
@@ -56,7 +56,7 @@ func TestTheGroupsOwnRecordsEvictNothing(t *testing.T) {
 
 func TestKeysThatASplitHasMovedAreNotCounted(t *testing.T) {
 	t.Parallel()
-	f, slot := raftfsm.New(raftfsm.Config{Settings: WithCompact(true)}), op.SlotOf([]byte("{a}"))
+	f, slot := raftfsm.New(raftfsm.Config{Settings: WithCompact(true)}), op.XXHash.SlotOf([]byte("{a}"))
 	for i := range 10 {
 		for _, prefix := range []string{"{a}", "{b}", "@db1:{a}", "@db2:{a}", "@db2:{b}"} {
 			Do(t, f, 1, op.Set{Key: fmt.Append(nil, prefix, i), TTL: int64(i%2) * 1000})

@@ -33,7 +33,7 @@ func TestAGroupServesOnlyItsOwnSlotsAfterAReset(t *testing.T) {
 	t.Parallel()
 	f := afterReset(t, 1)
 	for _, key := range []string{"a", "b", "c", "d", "e", "f", "g", "h"} {
-		own := op.SlotOf([]byte(key)) < op.Slots/2
+		own := op.XXHash.SlotOf([]byte(key)) < op.Slots/2
 		written, read := Do(t, f, resetAt, Set(key, "v"))[0], Get(f, key, resetAt)
 		if (written.Err == nil) != own || (read.Err == nil) != own {
 			t.Errorf("%s is its own: %t; a write gets %v, and a read %v", key, own, written.Err, read.Err)

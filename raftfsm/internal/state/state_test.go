@@ -46,7 +46,7 @@ func TestScanSkipsRecordsPastTheirDeadline(t *testing.T) {
 		}
 		Do(t, f, 0, o)
 	}
-	slot := op.SlotOf([]byte("{s}"))
+	slot := op.XXHash.SlotOf([]byte("{s}"))
 	for _, limit := range []int{1, 2, 5, 6, 1000} {
 		var got []string
 		pages := 0

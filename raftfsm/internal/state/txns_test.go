@@ -161,7 +161,7 @@ func TestWhatIsLeftOfTransactionsEnds(t *testing.T) {
 		t.Fatalf("unresolved: %+v", left)
 	}
 	for _, u := range left {
-		if u.Part != (u.Attempt.ID[0] == 1) || u.Part && u.Slot != op.SlotOf([]byte("a")) || !u.Part && !slices.Equal(u.Participants, []uint16{9, 12}) {
+		if u.Part != (u.Attempt.ID[0] == 1) || u.Part && u.Slot != op.XXHash.SlotOf([]byte("a")) || !u.Part && !slices.Equal(u.Participants, []uint16{9, 12}) {
 			t.Errorf("unresolved: %+v", u)
 		}
 	}

@@ -21,7 +21,7 @@ func TestPreviewsShowOnlyCommittedPartsAndNeverGuessTooHigh(t *testing.T) {
 		"undecided":           {first: Set("{a}first", "2")},
 		"committed":           {acknowledged: true, first: Set("{a}first", "2"), shown: true},
 		"behind another slot": {acknowledged: true, first: Set("{b}first", "2"), shown: true},
-		"behind event names":  {acknowledged: true, first: op.EventNames{Key: key}.Attach(0), shown: true},
+		"behind event names":  {acknowledged: true, first: op.XXHash.AttachNames(op.EventNames{Key: key}, 0), shown: true},
 		"behind a transient":  {acknowledged: true, first: op.XXHash.Transient([]byte("{a}brief")), shown: true},
 		"behind a removal":    {acknowledged: true, first: op.Delete{Key: []byte("{a}first")}},
 		"a write in the slot": {acknowledged: true, first: Set("{a}first", "2"), meanwhile: []op.Write{Set("{a}other", "1")}, shown: true, tooLowBy: 1},
@@ -29,7 +29,7 @@ func TestPreviewsShowOnlyCommittedPartsAndNeverGuessTooHigh(t *testing.T) {
 		f := raftfsm.New(raftfsm.Config{Acknowledged: func(op.Attempt) bool { return tc.acknowledged }})
 		Do(t, f, 1, Set("{a}first", "1"), Set("{a}key", "old"))
 		attempt := AttemptOf(1, 1)
-		ticket := op.Ticket{Reservation: 1, Quiet: true}.Compare(op.SlotOf(key))
+		ticket := op.Ticket{Reservation: 1, Quiet: true}.Compare(op.XXHash.SlotOf(key))
 		Do(t, f, 2, op.Prepare{Attempt: attempt, Compares: []op.Compare{ticket}, Ops: []op.Op{tc.first, Set("{a}key", "new")}})
 
 		var guess op.Record

@@ -56,7 +56,7 @@ func overTwoGroups(t *testing.T) (*placement.Map, op.Txn) {
 	}
 	m.FeatureLevel = op.NewestFeatures
 	a, b := []byte("a"), []byte("b")
-	for m.GroupOf(op.SlotOf(a)) == m.GroupOf(op.SlotOf(b)) {
+	for m.GroupOf(op.XXHash.SlotOf(a)) == m.GroupOf(op.XXHash.SlotOf(b)) {
 		b[0]++
 	}
 	return &m, op.Txn{ID: make([]byte, op.TxnIDSize), Then: []op.Op{op.Delete{Key: a}, op.Delete{Key: b}}}
@@ -111,8 +111,8 @@ func TestStepsOfATransaction(t *testing.T) {
 // quietTickets returns the tickets of a node's executor for the result of overTwoGroups. That of the home group is the first.
 func quietTickets(o op.Txn, node string) []op.Compare {
 	number := NumberOf(node)
-	other := max(o.Slot(0), o.Slot(1))
-	return []op.Compare{op.UnderReservation(o.Home(), number, true), op.UnderReservation(other, number, true)}
+	other := max(op.XXHash.SlotAt(o, 0), op.XXHash.SlotAt(o, 1))
+	return []op.Compare{op.UnderReservation(op.XXHash.Home(o), number, true), op.UnderReservation(other, number, true)}
 }
 
 // TestTheReplyWaitsForAPartWithoutATicket. Such a part results from a split after the executor's run. Session reads would not wait for it.

@@ -349,7 +349,7 @@ func (p *txnPart) placeResults(hash op.Hash, results []op.Result) {
 		if res.Version != 0 || len(written) == 0 {
 			continue
 		}
-		key := written[string(hash.KeyAt(p.ops[i].(op.Keyful), 0))]
+		key := written[string(p.ops[i].(op.Keyful).KeyAt(hash, 0))]
 		if key == nil {
 			continue
 		}

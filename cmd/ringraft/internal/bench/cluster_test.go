@@ -86,7 +86,7 @@ func TestClusterTellsGroupsApart(t *testing.T) {
 	byGroup := map[int]uint64{}
 	for n := range 1000 {
 		key := loadgen.AppendKey(nil, n)
-		id := slots[op.SlotOf(key)]
+		id := slots[op.XXHash.SlotOf(key)]
 		if known, ok := byGroup[c.Group(key)]; ok && known != id {
 			t.Fatalf("%s: group %d is %d and %d", key, c.Group(key), known, id)
 		}

@@ -121,7 +121,7 @@ func TestRevertedCollectionsNeedRoomOnlyOnce(t *testing.T) {
 	c.must(err)
 	byGroup := map[uint64]string{}
 	for _, key := range strings.Split("abcdefgh", "") {
-		byGroup[placed.Slots[op.SlotOf([]byte(key))]] = key
+		byGroup[placed.Slots[op.XXHash.SlotOf([]byte(key))]] = key
 	}
 	for _, key := range byGroup {
 		c.do("SET", "{"+key+"}bystander", 1)

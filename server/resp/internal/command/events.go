@@ -44,7 +44,7 @@ func (t *Tx) apply(cmd *Spec, o op.Op) op.Result {
 	case op.Pop:
 		return t.applyToElements(cmd, e.Element, o)
 	}
-	key, before := t.SlotHash().KeyAt(o.(op.Keyful), 0), t.WriteSet().Count()
+	key, before := o.(op.Keyful).KeyAt(t.SlotHash(), 0), t.WriteSet().Count()
 	res := t.run(o)
 	if t.WriteSet().Count() == before {
 		return res

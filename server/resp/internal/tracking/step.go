@@ -115,7 +115,7 @@ func inspectsHead(o op.Keyful) bool {
 
 // readOf returns what a read of one key has shown.
 func readOf(o op.Keyful, index uint64, res *op.Result) Read {
-	read := Read{Key: op.XXHash.KeyAt(o, 0), State: State{Index: index, Version: res.Version}}
+	read := Read{Key: o.KeyAt(op.XXHash, 0), State: State{Index: index, Version: res.Version}}
 	if e, ok := o.(op.Elements); ok && collection.Find(e.Name).Type == collection.Hash {
 		read.Hash = true
 		if res.TTL > 0 { // a field expires then, and no event says so
