@@ -19,7 +19,7 @@ const (
 )
 
 // PointBase asks all groups for a new base, in place of a point. Number: the time from which on a base is new. See
-// [ArchiveStatus.OldestBase]. It needs feature level [Transfers].
+// [ArchiveStatus.OldestBase].
 const PointBase = "base"
 
 // maxPointNote is the length of the longest note, in bytes.

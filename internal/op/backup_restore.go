@@ -22,7 +22,7 @@ type Suspend struct {
 type EndRestore struct {
 	Restore uint64
 	Done    bool
-	// FreshIDs needs the feature level of that name. Without it, only versions are new after the restore.
+	// Without FreshIDs, only versions are new after the restore.
 	FreshIDs bool
 }
 

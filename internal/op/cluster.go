@@ -278,7 +278,7 @@ func TakeSpread(res *Result) bool {
 type SetUser struct {
 	Account        access.Account
 	Revoke, Remove bool
-	// Drop has the hashes of single secrets that end first. It needs feature level [Tenants].
+	// Drop has the hashes of single secrets that end first.
 	Drop [][]byte
 }
 
@@ -301,18 +301,9 @@ const maxAccount = 128 << 10
 func (o SetUser) String() string { return o.Account.Name }
 
 func (SetUser) Code() Code { return CodeSetUser }
-func (o SetUser) Check(l Limits) *Error {
+func (o SetUser) Check(Limits) *Error {
 	if err := o.Account.Check(); err != nil {
 		return Invalid("user", "%v", err)
-	}
-	if len(o.Drop) > 0 || len(o.Account.Patterns) > 0 || len(o.Account.ChannelPatterns) > 0 || o.Account.LimitsDatabases() {
-		return l.takes(&Spec{Name: "an ACL rule with a pattern, a database or a password to remove", Since: Tenants})
-	}
-	if len(o.Account.Keys) > 0 {
-		return l.takes(&Spec{Name: "an ACL rule for a single key", Since: Transfers})
-	}
-	if o.Account.HasRules() { // older nodes would drop them
-		return l.takes(&Spec{Name: "a user with these ACL rules", Since: LikeRedis})
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 // not guess what its peers did.
 const (
 	entryFormat  = 2
-	markedFormat = 3 // has marks; needs the feature level ReadLeases
+	markedFormat = 3 // has marks
 )
 
 // Entry is what one log index holds: [format, marks, time, touches, commands]. Format 2 has no marks, see

@@ -17,8 +17,7 @@ const (
 	// Fresh shows the same as Linearizable. A replica with a lease answers from its own memory, and asks
 	// nobody. That is right as long as the clocks of the nodes run at the same speed, within 5 %.
 	Fresh Level = 4
-	// Fallback is Local for a read that could not be answered at level Fresh. Replicas count these reads. It needs the feature level
-	// [MemoryRules].
+	// Fallback is Local for a read that could not be answered at level Fresh. Replicas count these reads.
 	Fallback Level = 5
 	// Available is Fresh if that can be proven in time, and otherwise Local. No request has this level: callers send Fresh, and then
 	// Fallback.
@@ -47,7 +46,7 @@ type Request struct {
 	// node may answer it from the latest state if it changes nothing.
 	Level Level
 	Bound uint64 // of a read: a log index at level Session, ms at level Bounded, else 0
-	// NoTouch says that a read is no use of its keys, so they keep their place in the order of eviction. It needs feature level 60.
+	// NoTouch says that a read is no use of its keys, so they keep their place in the order of eviction.
 	NoTouch bool
 
 	Session      uint64 // see Command; 0 for reads

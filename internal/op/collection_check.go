@@ -4,23 +4,6 @@ import "github.com/ringraft/ringraft/internal/data/collection"
 
 // The limits of commands on elements.
 
-// since returns the feature level that a command came with.
-func since(verb *collection.Verb) uint64 {
-	switch {
-	case verb.Type == collection.Any:
-		return Contents
-	case verb.Type == collection.Queue:
-		return Queues
-	case verb.Type == collection.Text:
-		return Bitmaps
-	case verb.EndsFields():
-		return FieldEnds
-	case verb.HeedsGroups():
-		return LikeRedis
-	}
-	return Collections
-}
-
 func checkElement(key, name []byte, args [][]byte, writes bool, l Limits) *Error {
 	if err := l.CheckKey(key); err != nil {
 		return err
@@ -52,11 +35,8 @@ func checkCommand(verb *collection.Verb, name []byte, args [][]byte, writes bool
 	return checkReach(verb, args, l.MaxString())
 }
 
-// checkArguments checks the feature level of a command, and the size of each element. An entry of a stream is one element, and so is a job.
+// checkArguments checks the size of each element. An entry of a stream is one element, and so is a job.
 func checkArguments(verb *collection.Verb, args [][]byte, l Limits) *Error {
-	if level := since(verb); !l.has(level) {
-		return l.takes(&Spec{Name: verb.Name, Since: level})
-	}
 	if err := verb.CheckNamesWithin(args, max(l.MaxElement(), MaxValueLimit)); err != nil {
 		return Invalid("args", "%v", err)
 	}
@@ -64,7 +44,7 @@ func checkArguments(verb *collection.Verb, args [][]byte, l Limits) *Error {
 	if n <= l.MaxValue {
 		return nil
 	}
-	if verb.Type == collection.Queue || !l.facts().LargeTransactions {
+	if verb.Type == collection.Queue {
 		return Invalid("args", "have %d bytes; the limit is %d (setting max-value-bytes)", n, l.MaxValue)
 	}
 	limit := l.MaxElement()

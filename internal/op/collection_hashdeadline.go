@@ -9,7 +9,7 @@ import (
 )
 
 // A hash whose fields all expire has two deadlines: that of its last field, and perhaps its own, from EXPIRE. Its record has the earlier
-// one. From the feature level Routine on, the label of its tree has both, in group time. Without a label, a deadline that equals the last
+// one. With the switch Routine, the label of its tree has both, in group time. Without a label, a deadline that equals the last
 // field's counts as the field's.
 
 // The numbers of such a label.

@@ -18,9 +18,6 @@ type Question struct {
 }
 
 func (q *Question) check(l Limits) *Error {
-	if err := l.takes(&Spec{Name: "a condition on elements", Since: Contents}); err != nil {
-		return err
-	}
 	if verb := collection.Find(q.Name); verb == nil || !verb.Tells() {
 		return Invalid("cond", "%.40q has no single answer that a condition could compare; ask hget, hexists, llen, scard, sismember, zscore or xlen", q.Name)
 	}

@@ -1,6 +1,10 @@
 package op
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/ringraft/ringraft/internal/op/compat"
+)
 
 // TestOperationsWaitForTheirFeatureLevel.
 func TestOperationsWaitForTheirFeatureLevel(t *testing.T) {
@@ -15,8 +19,8 @@ func TestOperationsWaitForTheirFeatureLevel(t *testing.T) {
 		}
 	}
 	for _, s := range Specs() {
-		if s.Since < FirstFeatures || s.Since > NewestFeatures {
-			t.Errorf("%s came with level %d; there are %d to %d", s.Name, s.Since, FirstFeatures, NewestFeatures)
+		if s.Since != 0 && s.Since <= compat.Oldest || s.Since > NewestFeatures {
+			t.Errorf("%s needs level %d; write 0 for %d and below, and at most %d", s.Name, s.Since, compat.Oldest, NewestFeatures)
 		}
 	}
 }

@@ -27,12 +27,12 @@ type Follow struct {
 	From   Cursor
 	Limit  int   // events, 1 to MaxKeys
 	Wait   int64 // how long the answer may take, in ms
-	// KeysOnly leaves out the values, so each event [WhySet] is Large. It needs the feature level LoadLeases.
+	// KeysOnly leaves out the values, so each event [WhySet] is Large.
 	KeysOnly bool
 }
 
 // EvictedKeys is a prefix for [Follow]. It asks for the events [WhyEvicted] of all keys, from a feed that no other change displaces.
-// Its cursors with a Number above 0 are good only for this prefix. Nodes have it from the feature level Transfers on.
+// Its cursors with a Number above 0 are good only for this prefix.
 const EvictedKeys = attachedPrefix + "evicted"
 
 // Cursor is a position between the events of a group: before the event Number of the entry Index. It is the

@@ -3,7 +3,7 @@ package op
 import "bytes"
 
 // The operations of a [Series] run at the replicas, so their sender cannot know which keyspace events they cause. It lists those that each
-// one has if it changes its key. The replicas make [EventNames] of them. That needs feature level 59.
+// one has if it changes its key. The replicas make [EventNames] of them.
 
 // seriesNames is the name of that list. The names of [Hash.AttachNames] and [AttachMessages] are longer.
 const seriesNames = "series"

@@ -27,7 +27,7 @@ func (o Expire) Check(l Limits) *Error {
 	if o.Deadline != 0 && !o.Lock {
 		return Invalid("deadline", "is for Redis clients only")
 	}
-	return cmp.Or(l.CheckKey(o.Key), o.Cond.check(l), checkTTL(o.TTL), checkDeadline(o.Deadline, o.TTL, l))
+	return cmp.Or(l.CheckKey(o.Key), o.Cond.check(l), checkTTL(o.TTL), checkDeadline(o.Deadline, o.TTL))
 }
 
 func (o Expire) AppendTo(b []byte) []byte {
@@ -40,7 +40,7 @@ func (o Expire) AppendTo(b []byte) []byte {
 
 func (r *reader) expire() Op {
 	o := Expire{Key: r.bytes("key")}
-	if o.Lock = r.wrapped(); o.Lock { // since feature level ExpireLocks
+	if o.Lock = r.wrapped(); o.Lock {
 		r.tuple("ttl", 1)
 	}
 	o.TTL, o.Deadline = r.expiry()
@@ -90,14 +90,11 @@ func expiryTime(ttl, deadline, now int64) int64 {
 	return min(max(deadline, now+1), now+MaxTTL)
 }
 
-func checkDeadline(deadline, ttl int64, l Limits) *Error {
-	switch {
-	case deadline == 0:
-		return nil
-	case deadline < 0 || ttl == 0:
+func checkDeadline(deadline, ttl int64) *Error {
+	if deadline < 0 || deadline > 0 && ttl == 0 {
 		return Invalid("deadline", "is %d; it must be positive, and come with a ttl", deadline)
 	}
-	return l.takes(&Spec{Name: "a deadline", Since: Routine})
+	return nil
 }
 
 // appendExpiry appends ttl, or [ttl, deadline].

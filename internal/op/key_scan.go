@@ -28,10 +28,10 @@ type Scan struct {
 	// one again.
 	Outboxes bool
 	// Database0 lets the scan leave out keys of the other databases of Redis clients. Fronts lets a scan of attached records leave out those
-	// whose kinds are not [OfFronts]. Both need the feature level NarrowScans.
+	// whose kinds are not [OfFronts].
 	Database0, Fronts bool
 	// Summaries asks for a [Summary] in the place of each value. Number then has the logical bytes of the group, and Found says that
-	// some of them are about to be freed. It needs the feature level Archives.
+	// some of them are about to be freed.
 	Summaries bool
 	// Sizes asks for summaries with only Type, and with the Bytes of the key and of its [Stat]. They read no pages. It needs the same level.
 	Sizes bool

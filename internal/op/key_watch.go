@@ -21,7 +21,7 @@ func (h Hash) WatchKey(key []byte) []byte {
 const transientValue = "transient"
 
 // Transient tells watchers that a transaction has created a key and deleted it again. It removes the marker, takes a version of the slot,
-// and stores nothing. It needs the feature level FewerRounds.
+// and stores nothing.
 func (h Hash) Transient(key []byte) Attach {
 	return Attach{Key: h.WatchKey(key), Value: []byte(transientValue)}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -281,30 +280,5 @@ func TestRoutesOfATransaction(t *testing.T) {
 	}
 	if want := []uint16{at("a"), at("b"), at("c"), at("d")}; !reflect.DeepEqual(got, want) {
 		t.Errorf("slots %d, want %d", got, want)
-	}
-}
-
-// TestCommandsOnElementsOfAKeyCountAsOne, if all nodes know that.
-func TestCommandsOnElementsOfAKeyCountAsOne(t *testing.T) {
-	t.Parallel()
-	push := op.Element{Key: []byte("l"), Name: []byte("rpush"), Args: [][]byte{[]byte("x")}}
-	for _, tc := range []struct {
-		pushes, gets int
-		level        uint64
-		wrong        string
-	}{
-		{op.MaxTxnCommands, 0, op.LongTransactions, ""},
-		{op.MaxTxnCommands + 1, 0, op.LongTransactions, "there are 4097 operations"},
-		{1000, op.MaxTxnOps - 1, op.LongTransactions, ""},
-		{1000, op.MaxTxnOps, op.LongTransactions, "there are 257;"},
-		{op.MaxTxnOps, 0, op.LongTransactions - 1, ""},
-		{op.MaxTxnOps + 1, 0, op.LongTransactions - 1, "there are 257;"},
-	} {
-		ops := slices.Repeat([]op.Op{push}, tc.pushes)
-		ops = append(ops, slices.Repeat([]op.Op{op.Get{Key: []byte("k")}}, tc.gets)...)
-		err := op.Txn{Then: ops}.Check(op.Limits{MaxValue: 1000, Features: tc.level})
-		if (err == nil) != (tc.wrong == "") || err != nil && !strings.Contains(err.Message, tc.wrong) {
-			t.Errorf("%d pushes and %d gets at level %d: %v, want %q", tc.pushes, tc.gets, tc.level, err, tc.wrong)
-		}
 	}
 }

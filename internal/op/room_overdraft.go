@@ -3,7 +3,7 @@ package op
 import "github.com/ringraft/ringraft/internal/data/collection"
 
 // Clients must be able to empty a full group. That takes writes which add a little first: XREADGROUP notes what it delivers, and a
-// job's script logs an event. From the feature level Routine on, such writes may exceed the group's limit and its quotas. They are
+// job's script logs an event. With the switch Routine, such writes may exceed the group's limit and its quotas. They are
 // those that Redis allows at maxmemory. See docs/decisions/0095-eviction-rules.md.
 
 // Overdraft says how far a write may exceed the limits.

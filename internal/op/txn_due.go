@@ -19,10 +19,3 @@ func DueOf(o Op) int64 {
 	}
 	return 0
 }
-
-func checkDue(due int64, l Limits) *Error {
-	if due == 0 {
-		return nil
-	}
-	return l.takes(&Spec{Name: "a due time", Since: FewerRounds})
-}

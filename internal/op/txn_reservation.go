@@ -12,11 +12,10 @@ import (
 // Ticket is what that compare says.
 type Ticket struct {
 	Reservation uint64 // not 0
-	// A Quiet transaction has neither Results nor Items, since its sender has computed the replies. That needs the feature level LargeTransactions.
-	Quiet bool
-	// Overdraft needs the feature level Routine.
+	// A Quiet transaction has neither Results nor Items, since its sender has computed the replies.
+	Quiet     bool
 	Overdraft Overdraft
-	// Due needs the feature level FewerRounds, see [DueOf].
+	// Due is as in [DueOf].
 	Due int64
 }
 

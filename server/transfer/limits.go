@@ -44,7 +44,7 @@ func checkName(k Key, limits op.Limits) string {
 	db, _ := database.Split(name)
 	switch {
 	case highest.CheckKey(name) != nil:
-		return fmt.Sprintf("its name has %d bytes, and the limit is %d; rename it at the source", len(k.Key), highest.MaxKey())
+		return fmt.Sprintf("its name has %d bytes, and the limit is %d; rename it at the source", len(k.Key), op.MaxLongKey)
 	case db != k.DB:
 		return "Ringraft uses its prefix for another database; rename it at the source"
 	case op.CheckClientKey(name) != nil:

@@ -277,7 +277,7 @@ func (c *call) prepare() (p *problem) {
 	switch err := op.CheckClientKey(c.key); {
 	case !c.resource.keyed():
 	case len(c.key) == 0:
-		return badRequest("key", "is empty; a key has 1 to %d bytes", c.limits().MaxKey())
+		return badRequest("key", "is empty; a key has 1 to %d bytes", op.MaxLongKey)
 	case c.limits().CheckKey(c.key) != nil:
 		return &problem{status: http.StatusRequestURITooLong, kind: "too-large", field: "key", detail: c.limits().CheckKey(c.key).Message}
 	case err != nil:

@@ -1,0 +1,21 @@
+package op
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ringraft/ringraft/internal/redis/database"
+)
+
+func TestKeysOfHighDatabasesAreOrdinaryKeys(t *testing.T) {
+	key := database.Key(200, []byte("{tag}k"))
+	reserved := string(AttachedKey(0, MediaKind, nil)[:attachedHead-1])
+	if !strings.HasPrefix(string(key), reserved+"@") || strings.Contains(kindLetters, "@") {
+		t.Errorf("an earlier release may have stored %q", key)
+	}
+	for _, hash := range []Hash{XXHash, RedisHash} {
+		if got, want := hash.SlotOf(key), hash.SlotOf([]byte("tag")); got != want || KindOf(key) != ValueKind {
+			t.Errorf("%s: slot %d and kind %d, want slot %d", hash, got, KindOf(key), want)
+		}
+	}
+}
