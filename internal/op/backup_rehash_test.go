@@ -12,7 +12,7 @@ func TestRehashLosesNoRestorableKindSilently(t *testing.T) {
 		converted, stranded := RedisHash.Rehash([]Adopted{{Key: AttachedKey(7, kind, []byte("name"))}}, nil)
 		needsKey := kind == PageKind || kind == MediaKind || kind == GhostKind
 		if kept, want := len(converted)+len(stranded) == 1, kind.Has(Restorable) && !needsKey; kept != want {
-			t.Errorf("kind %c: converted or stranded is %v, want %v", kindLetters[kind-MediaKind], kept, want)
+			t.Errorf("kind %c: converted or stranded is %v, want %v", recordKinds[kind].letter, kept, want)
 		}
 	}
 }

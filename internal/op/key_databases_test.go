@@ -10,7 +10,7 @@ import (
 func TestKeysOfHighDatabasesAreOrdinaryKeys(t *testing.T) {
 	key := database.Key(200, []byte("{tag}k"))
 	reserved := string(AttachedKey(0, MediaKind, nil)[:attachedHead-1])
-	if !strings.HasPrefix(string(key), reserved+"@") || strings.Contains(kindLetters, "@") {
+	if !strings.HasPrefix(string(key), reserved+"@") || kindByLetter['@'] != otherKind {
 		t.Errorf("an earlier release may have stored %q", key)
 	}
 	for _, hash := range []Hash{XXHash, RedisHash} {

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
-	"strings"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 )
@@ -73,42 +72,55 @@ const (
 	Restorable
 )
 
-// kindTraits is the table of what each kind is like.
-var kindTraits = [...]KindTraits{
-	ValueKind:      Restorable,
-	MediaKind:      OfFronts | Restorable,
-	ClaimKind:      OfFronts | Rationed,
-	AnswerKind:     OfFronts | Rationed | Restorable,
-	WatchKind:      OfFronts | Rationed,
-	TicketKind:     OfFronts | Rationed,
-	LockKind:       Restorable,
-	GuardKind:      0,
-	LimitKind:      Restorable,
-	TermKind:       0,
-	TreeKind:       Restorable,
-	ClientLockKind: Restorable,
-	PageKind:       Restorable,
-	GhostKind:      Restorable, // else its pages would stay for ever
-	InviteKind:     Rationed,
-	FunctionKind:   Restorable,
-	QueueKind:      Restorable,
-	DeliveryKind:   OfFronts | Restorable, // else elements would be missing
-	EventKind:      Restorable,
-	OutboxKind:     Restorable,
-	ReaderKind:     Restorable,
-	EvictedKind:    0,
-	PieceKind:      0,
-	NamesKind:      0,
-	ReceiptKind:    Rationed,
-	LeaseKind:      Rationed,
-	otherKind:      Rationed | Restorable,
+// recordKinds has a row for each kind. The letter is in the keys of attached records, and stands for one kind for ever. The high databases have
+// taken @. If the state machine must treat a kind specially, it also has a row in raftfsm/internal/records/kinds.go.
+var recordKinds = [...]struct {
+	letter byte
+	traits KindTraits
+}{
+	ValueKind:      {0, Restorable},
+	TreeKind:       {0, Restorable},
+	ClientLockKind: {0, Restorable},
+	MediaKind:      {'t', OfFronts | Restorable},
+	ClaimKind:      {'c', OfFronts | Rationed},
+	AnswerKind:     {'a', OfFronts | Rationed | Restorable},
+	WatchKind:      {'w', OfFronts | Rationed},
+	TicketKind:     {'o', OfFronts | Rationed},
+	LockKind:       {'l', Restorable},
+	GuardKind:      {'g', 0},
+	LimitKind:      {'r', Restorable},
+	TermKind:       {'m', 0},
+	PageKind:       {'p', Restorable},
+	GhostKind:      {'x', Restorable}, // else its pages would stay for ever
+	InviteKind:     {'i', Rationed},
+	FunctionKind:   {'f', Restorable},
+	EventKind:      {'e', Restorable},
+	OutboxKind:     {'n', Restorable},
+	ReaderKind:     {'u', Restorable},
+	DeliveryKind:   {'d', OfFronts | Restorable}, // else elements would be missing
+	QueueKind:      {'q', Restorable},
+	EvictedKind:    {'v', 0},
+	PieceKind:      {'s', 0},
+	NamesKind:      {'k', 0},
+	ReceiptKind:    {'j', Rationed},
+	LeaseKind:      {'y', Rationed},
+	otherKind:      {0, Rationed | Restorable},
+}
+
+var kindByLetter = kindsByLetter()
+
+func kindsByLetter() (all [256]RecordKind) {
+	for letter := range all {
+		all[letter] = otherKind
+	}
+	for kind := MediaKind; kind < otherKind; kind++ {
+		all[recordKinds[kind].letter] = kind
+	}
+	return all
 }
 
 // Has reports whether records of this kind have all of the traits.
-func (k RecordKind) Has(all KindTraits) bool { return kindTraits[k]&all == all }
-
-// kindLetters are the letters of the kinds from MediaKind on. Each stands for one kind for ever. The high databases have taken @.
-const kindLetters = "tcawolgrmpxifenudqvskjy"
+func (k RecordKind) Has(all KindTraits) bool { return recordKinds[k].traits&all == all }
 
 // attachedPrefix is what the keys of attached records start with. The slot, big-endian, the
 // kind's letter and the name follow.
@@ -128,7 +140,7 @@ func AttachedKey(slot uint16, kind RecordKind, name []byte) []byte {
 
 func appendAttachedHead(b []byte, slot uint16, kind RecordKind) []byte {
 	b = binary.BigEndian.AppendUint16(append(b, attachedPrefix...), slot)
-	return append(b, kindLetters[kind-MediaKind])
+	return append(b, recordKinds[kind].letter)
 }
 
 // MediaKey returns the key of the record that holds the media type of the value at key.
@@ -153,10 +165,7 @@ func attachedKind(key []byte) RecordKind {
 	if _, attached := attachedSlot(key); !attached {
 		return ValueKind
 	}
-	if i := strings.IndexByte(kindLetters, key[len(attachedPrefix)+2]); i >= 0 {
-		return MediaKind + RecordKind(i)
-	}
-	return otherKind
+	return kindByLetter[key[len(attachedPrefix)+2]]
 }
 
 // attachedSlot returns the slot that the key of an attached record names. Any other key

@@ -22,8 +22,8 @@ func TestAttachedRecordStandsInTheSlotThatItsKeyNames(t *testing.T) {
 func TestKindsKeepTheirLetters(t *testing.T) {
 	t.Parallel()
 	letters := map[RecordKind]byte{EvictedKind: 'v', MediaKind: 't', ClaimKind: 'c', AnswerKind: 'a', WatchKind: 'w', TicketKind: 'o', LockKind: 'l', GuardKind: 'g', LimitKind: 'r', TermKind: 'm', PageKind: 'p', GhostKind: 'x', InviteKind: 'i', FunctionKind: 'f', EventKind: 'e', OutboxKind: 'n', ReaderKind: 'u', DeliveryKind: 'd', QueueKind: 'q', PieceKind: 's', NamesKind: 'k', ReceiptKind: 'j', LeaseKind: 'y'}
-	if len(letters) != len(kindLetters) {
-		t.Errorf("%d kinds have letters, want %d", len(kindLetters), len(letters))
+	if len(letters) != int(otherKind-MediaKind) {
+		t.Errorf("%d kinds have letters, want %d", int(otherKind-MediaKind), len(letters))
 	}
 	for kind, letter := range letters {
 		key := AttachedKey(0x0102, kind, []byte("name"))

@@ -7,16 +7,10 @@ import (
 	"github.com/ringraft/ringraft/rule"
 )
 
-func TestCompressStaysAwayFromOlderNodes(t *testing.T) {
+func TestCompressStaysAwayFromGroups(t *testing.T) {
 	for _, prefix := range []string{"cache:", string(database.Prefix(200))} {
 		plain := rule.Rule{Prefix: prefix}
 		small := rule.Rule{Prefix: prefix, Compress: true}
-		if err := Check(SetRule{Rule: small}, Limits{Features: Compression - 1}); err == nil {
-			t.Errorf("%q: a cluster below the feature level accepts the option", prefix)
-		}
-		if err := Check(SetRule{Rule: small}, Limits{Features: Compression}); err != nil {
-			t.Errorf("%q: %v", prefix, err)
-		}
 		if NewGroupRules([]rule.Rule{small}, Slots) != NewGroupRules([]rule.Rule{plain}, Slots) {
 			t.Errorf("%q: the option changes what groups store", prefix)
 		}

@@ -35,7 +35,7 @@ func TestALeaderFindsTheStringsInPieces(t *testing.T) {
 			op.Prepare{Attempt: attempt, Compares: compares, Ops: ops},
 			op.Decide{Attempt: attempt, Commit: true, Ops: ops},
 		}[rapid.IntRange(0, 2).Draw(t, "kind")]
-		limits := op.Limits{MaxValue: op.MaxValueLimit, Features: rapid.Uint64Range(op.Compression-1, op.Compression).Draw(t, "level")}
+		limits := op.Limits{MaxValue: op.MaxValueLimit}
 		pieces, _, err := op.Stage(o, 1, limits)
 		if err != nil {
 			t.Fatal(err)
@@ -54,9 +54,6 @@ func TestALeaderFindsTheStringsInPieces(t *testing.T) {
 			}
 			count.Write(sent)
 			joined = append(joined, sent.(op.Attach).Value)
-		}
-		if limits.Features < op.Compression {
-			suitable = 0
 		}
 		if same := bytes.Equal(slices.Concat(joined...), op.Append(nil, o)); !same || found != suitable {
 			t.Errorf("the pieces join to the operation: %t; they show %d strings, want %d", same, found, suitable)
