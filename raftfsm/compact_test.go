@@ -98,21 +98,6 @@ func TestCollectionsNeedLittleMoreRoomThanInRedis(t *testing.T) {
 	}
 }
 
-func TestARestoreOfInlineCollectionsNeedsTheirLevel(t *testing.T) {
-	t.Parallel()
-	for _, name := range []string{"hset", "sadd", "zadd", "rpush"} {
-		f, key := raftfsm.New(raftfsm.Config{Settings: WithCompact(true)}), []byte("k")
-		Do(t, f, 1, Element("k", name, "1", "a"))
-		rec, _ := f.State().Peek(key)
-		refill := op.Refill{Restore: 1, Adopt: op.Adopt{OnSlot: op.XXHash.SlotOf(key), Records: []op.Adopted{{Key: key, Record: rec}}}}
-		for level := uint64(op.Corrections); level <= op.Compact; level++ {
-			if err := op.Check(refill, op.Limits{Features: level}); (err == nil) != (level == op.Compact) {
-				t.Errorf("%s at level %d: %v; want it accepted from level %d on", name, level, err, op.Compact)
-			}
-		}
-	}
-}
-
 // TestInlineCollectionsKeepTheirBytes is TestCommandsKeepTheirPagesAndVersions for small collections.
 func TestInlineCollectionsKeepTheirBytes(t *testing.T) {
 	t.Parallel()

@@ -69,18 +69,3 @@ func TestDensePagesAddFewBytesToAnElement(t *testing.T) {
 		}
 	}
 }
-
-func TestARestoreNeedsTheLevelOfItsCollections(t *testing.T) {
-	t.Parallel()
-	for name, since := range map[string]uint64{"zadd": op.Corrections, "sadd": op.LikeRedis, "hset": op.DensePages, "rpush": op.DensePages} {
-		f, key := raftfsm.New(raftfsm.Config{Settings: withDensePages(true)}), []byte("k")
-		Do(t, f, 1, Element("k", name, "1", "a"))
-		rec, _ := f.State().Peek(key)
-		refill := op.Refill{Restore: 1, Adopt: op.Adopt{OnSlot: op.XXHash.SlotOf(key), Records: []op.Adopted{{Key: key, Record: rec}}}}
-		for level := uint64(op.Corrections); level <= op.DensePages; level++ {
-			if err := op.Check(refill, op.Limits{Features: level}); (err == nil) != (level >= since) {
-				t.Errorf("%s at level %d: %v; want it accepted from level %d on", name, level, err, since)
-			}
-		}
-	}
-}

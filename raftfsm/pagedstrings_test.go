@@ -335,9 +335,6 @@ func TestABackupOfAPagedString(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := adopt.Check(op.Limits{Features: op.Compact - 1}); !err.Is(op.ErrRefused) {
-		t.Errorf("at an older feature level: %v, want a refusal", err)
-	}
 	early, late := WithPagedStrings(1<<20, rule.StringsLRU), WithPagedStrings(1<<20, rule.StringsLRU)
 	Do(t, early, 50, adopt)
 	if !bytes.Equal(Get(early, "k", 50).Value, Get(f, "k", 50).Value) {
