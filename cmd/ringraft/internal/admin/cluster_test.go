@@ -261,7 +261,7 @@ func TestStatusShowsMemoryAndEvictions(t *testing.T) {
 		evicting + "maxmemory, or add nodes":                            {placement.Settings{Automatic: true, MaxMemory: 1 << 20}, 1 << 20, 7},
 		full + "(fixed by max-bytes)" + evicting + "max-bytes":          {placement.Settings{MaxBytes: 2 << 20}, 2 << 20, 7},
 	} {
-		m, err := placement.New("c", []placement.Node{{ID: "n1", Room: 4 << 20}, {ID: "n2"}, {ID: "n3"}}, 1, 3, c.settings)
+		m, err := placement.New("c", []placement.Node{{ID: "n1", Room: 2 << 20}, {ID: "n2"}, {ID: "n3"}}, 1, 3, c.settings)
 		if err != nil {
 			t.Fatal(err)
 		}
