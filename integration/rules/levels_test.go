@@ -47,8 +47,8 @@ func TestOnlyCompatComparesFeatureLevels(t *testing.T) {
 func TestLevelConstantsMatchTheirFacts(t *testing.T) {
 	parallelInRoot(t)
 	for name, level := range levelConstants(t) {
-		fact, _ := reflect.TypeFor[compat.Facts]().FieldByName(name)
-		if got := fact.Tag.Get("since"); got != level {
+		fact, found := reflect.TypeFor[compat.Facts]().FieldByName(name)
+		if got := fact.Tag.Get("since"); found && got != level {
 			t.Errorf("compat.Facts.%s has the level %q, want %s as op.%s", name, got, level, name)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 
 // Hello greets a node. Detail: a Greeting. It is refused if Cluster is not empty, and not the
 // node's cluster. The Epoch of its Request is the newest feature level that the client knows, or 0. A cluster with [RedisHash] refuses
-// clients below [RedisSlots], which would compute wrong slots.
+// clients below feature level 53, which would compute wrong slots.
 type Hello struct{ Cluster string }
 
 // Greeting is the answer to Hello.
