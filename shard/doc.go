@@ -10,4 +10,10 @@
 // Each mechanism has a folder in internal, which begins with a doc.go. docs/internals/architecture.md lists them.
 //
 // The package opens no sockets. It reaches other nodes through [Peers].
+//
+// # Invariants
+//
+//   - Before Start has opened the meta group, a node refuses requests without any effect.
+//   - A node saves a cluster map before it opens the replicas in it, or checks that it may do without.
+//   - Below compat.Oldest, it opens only the meta group.
 package shard

@@ -1,4 +1,8 @@
 // Package census checks that a sum over the statuses of nodes covers all groups, and sums up their forecasts.
+//
+// # Invariants
+//
+//   - Cold and waking replicas do not count. A group without any other replica is an error, never a zero.
 package census
 
 import (

@@ -2,6 +2,12 @@
 //
 // A node sees the edit of a flag only at its next start, which can be months later. If the cluster has had the flag's value in between,
 // and has replaced it, the flag is outdated. See docs/decisions/0105-redis-server.md.
+//
+// # Invariants
+//
+//   - [Values] are replayed from the meta log, so what they record changes only with a feature level.
+//   - [Cluster.Decide] is the only rule for settings, and [Cluster.OutdatesPassword] the only one for passwords.
+//   - A remembered password that a client has revoked never returns by a flag or a directive.
 package replaced
 
 import (

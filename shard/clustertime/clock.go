@@ -2,6 +2,11 @@
 //
 // Cluster time passes evenly, and all stored deadlines use it. Wall time is cluster time plus an offset, which follows the steps that a
 // majority of the system clocks shares. See docs/decisions/0108-cluster-time.md.
+//
+// # Invariants
+//
+//   - A step of a system clock changes only the offset. So keys and locks keep their remaining time.
+//   - The time is only an estimate until the clock is settled.
 package clustertime
 
 import (

@@ -1,4 +1,9 @@
 // Package source has the interfaces between a node's replicas and its archiver. So package shard depends on no store and no client.
+//
+// # Invariants
+//
+//   - [Archiver.Attach] comes before all other calls.
+//   - A [Log] shows only applied entries, and keeps them until Retain releases them or the disk is short.
 package source
 
 import (

@@ -12,4 +12,10 @@
 //
 // A call without an error was done. Otherwise the error's kind says whether nothing happened, or
 // whether the outcome is unknown. See docs/decisions/0012-sessions.md.
+//
+// # Invariants
+//
+//   - A write is sent again only if that is harmless: it has a number in a session, or had no effect, or is repeatable.
+//   - The epoch of the map by which a caller routes never falls.
+//   - A client sends no operation on keys to a cluster below compat.Oldest.
 package caller

@@ -1,5 +1,11 @@
 // Package stream reads and writes connections: many messages with one system call, and no memory
 // for bytes that have not arrived.
+//
+// # Invariants
+//
+//   - An [Acceptor] owns its connections: it ends them all, and waits for them.
+//   - A connection holds [Pieces] only while messages wait.
+//   - The bytes from a [Reader] are valid until its next call, unless Keep is called.
 package stream
 
 import (

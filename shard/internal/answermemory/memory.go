@@ -2,6 +2,11 @@
 //
 // They have a budget of their own. In that of the clients, two nodes could wait for each other: a client's request holds memory while it
 // asks another node. See docs/decisions/0124-heads.md.
+//
+// # Invariants
+//
+//   - An answer is counted before it is built.
+//   - A reservation ends with the context of its call.
 package answermemory
 
 import (
