@@ -252,7 +252,7 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{- end }}
 {{- range $i, $user := .Values.users | default list }}
 {{- $rest := omit $user "name" "may" "reads" "writes" "off" "false" "maxConnections" "maxMemory" "maxRate" "maxScriptMs" }}
-{{- if ($user.password).secret }}{{ $rest = omit $rest "password" }}{{ end }}
+{{- if and (kindIs "map" $user.password) $user.password.secret }}{{ $rest = omit $rest "password" }}{{ end }}
 {{- range keys $rest }}{{ $unknown = append $unknown (printf "users[%d].%s" $i .) }}{{ end }}
 {{- end }}
 {{- sortAlpha $unknown | join ", " }}

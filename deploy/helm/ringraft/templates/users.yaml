@@ -39,7 +39,7 @@ and fields. So the next upgrade can reset a field that the values no longer name
 {{- if and $change.off (eq $change.name (include "certifiedAdmin" $)) }}
 {{- fail "the first of users cannot be off, because the chart logs in as that user" }}
 {{- end }}
-{{- with ($user.password).secret }}
+{{- with and (kindIs "map" $user.password) $user.password.secret }}
 {{- $source := dict "name" (include "text" .) "key" (include "text" $user.password.key | default "password") }}
 {{- $_ := set $change "password_variable" (printf "PASSWORD_%d" $i) }}
 {{- $_ := set $env $change.password_variable (dict "valueFrom" (dict "secretKeyRef" $source)) }}
