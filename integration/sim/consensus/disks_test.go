@@ -249,6 +249,7 @@ func TestSimReplicaThatCannotApplyLeavesService(t *testing.T) {
 				}
 				c.Restart("n3")
 				c.WaitReady()
+				c.Nodes["n3"].Store.SetFull(errors.New("the disk is full")) // so the cluster puts no new replica there
 				c.Do(op.Set{Key: key, Value: []byte("unheard-of")}, op.Local)
 				time.Sleep(time.Second)
 				check := func() {
