@@ -19,7 +19,7 @@ var resetFaults = []fault{
 	},
 	{
 		name: "resettwice", what: "A node deletes the replica of a reset, although its saved map still has it.",
-		edits: []edit{{`n.hosting.CheckUnsaved(m); risk != nil`, `n.hosting.CheckUnsaved(m); risk != nil && false`}},
+		edits: []edit{{`mf.hosting.CheckUnsaved(m); risk != nil`, `mf.hosting.CheckUnsaved(m); risk != nil && false`}},
 		nets:  []net{{"TestSimANodeThatCannotSaveItsMapDeletesNoReplicaOfAReset"}},
 	},
 	{
