@@ -77,8 +77,7 @@ func (m *month) upgrade() {
 	}
 }
 
-// logInEverywhere makes each node remember the passwords. Until then, 1.1.0 computes a slow hash for each login, and refuses one that
-// has waited for 2 s. That error ends Celery's worker.
+// logInEverywhere makes each node remember the passwords. So the workers need no slow hash when they reconnect.
 func (m *month) logInEverywhere() {
 	for _, n := range m.nodes {
 		eventually(m.t, n.id+" accepts the workers' password", func() error { return m.do(n, "AUTH", m.app.user, m.app.password).Err() })

@@ -122,7 +122,7 @@ func startMonth(t *testing.T, seed uint64) *month {
 	m.password.Store(new(m.admin.password))
 	m.workers = m.begin(library{name: "Celery", work: python("celery_sentinel.py")}, library{name: "BullMQ", work: nodeJS("bullmq-sentinel.js")})
 	m.writers = m.begin(library{name: "rueidis without a cache", work: rueidisWriter(func(o *rueidis.ClientOption) {
-		o.DisableCache = true // the Sentinels of 1.1.0 refuse CLIENT TRACKING
+		o.DisableCache = true
 		o.AuthCredentialsFn = func(rueidis.AuthCredentialsContext) (rueidis.AuthCredentials, error) {
 			return rueidis.AuthCredentials{Password: *m.password.Load()}, nil
 		}
