@@ -172,7 +172,7 @@ type NamedHolder struct {
 // Locks ranges over the locks whose names start with prefix, in no particular order. An error is the last element.
 func (c *Client) Locks(ctx context.Context, prefix string) iter.Seq2[NamedHolder, error] {
 	return func(yield func(NamedHolder, error) bool) {
-		for it, err := range c.named(ctx, op.Scan{Prefix: []byte(prefix), Locks: true}) {
+		for it, err := range c.named(ctx, op.Scan{Prefix: []byte(prefix), Locks: op.Holders{}}) {
 			if !yield(NamedHolder{string(it.Key), Holder{string(it.Value), it.Version, it.Found, duration(it.TTL)}}, err) {
 				return
 			}

@@ -11,7 +11,7 @@ import (
 // Stranded are the restorable records that belong to the slot, and not to a key or name. Rehash drops the rest: records that are not
 // restorable, and the remains of deleted keys.
 func (h Hash) Rehash(records []Adopted, newID func() uint64) (converted, stranded []Adopted) {
-	r := rehasher{hash: h, newID: newID, pages: map[uint64]*pages{}, media: map[string]Adopted{}}
+	r := rehasher{hash: h, newID: newID, pages: map[uint64][]byte{}, media: map[string]Adopted{}}
 	for _, rec := range records {
 		if KindOf(rec.Key) == MediaKind {
 			r.media[string(rec.Key[attachedHead:])] = rec
@@ -32,7 +32,7 @@ func (h Hash) Rehash(records []Adopted, newID func() uint64) (converted, strande
 type rehasher struct {
 	hash  Hash
 	newID func() uint64
-	pages map[uint64]*pages  // the new slot and id of each collection with pages, by its old id
+	pages map[uint64][]byte  // the beginning of the new keys of the pages of each collection, by its old id
 	media map[string]Adopted // by name
 
 	converted, stranded []Adopted
@@ -49,8 +49,7 @@ func (r *rehasher) convert(rec Adopted) {
 	case FunctionKind: // its slot is fixed
 		r.add(bytes.Clone(rec.Key), rec.Record)
 	case LockKind:
-		l := decodeLock(rec.Record)
-		rec.Value = l.encode() // with all tokens, since the record may get another version
+		rec.Value = shiftLock(rec.Record, 0) // with all tokens, since the record may get another version
 		r.add(r.hash.lockKey(rec.Key[attachedHead:]), rec.Record)
 	case LimitKind, QueueKind:
 		name := rec.Key[attachedHead:]
@@ -86,7 +85,7 @@ func (r *rehasher) convertPage(page Adopted) {
 		return
 	}
 	number, _ := binary.Uvarint(page.Key[attachedHead+8:])
-	r.add(bytes.Clone(owner.key(number)), page.Record)
+	r.add(binary.AppendUvarint(bytes.Clone(owner), number), page.Record)
 }
 
 func (r *rehasher) add(key []byte, rec Record) {
@@ -94,7 +93,7 @@ func (r *rehasher) add(key []byte, rec Record) {
 	if rec.Tree && len(rec.Value) >= treeHead {
 		id := r.newID()
 		if old, paged := PagedID(rec.Value); paged {
-			r.pages[old] = &pages{slot: r.hash.SlotOf(key), id: id}
+			r.pages[old] = AttachedKey(r.hash.SlotOf(key), PageKind, binary.BigEndian.AppendUint64(nil, id))
 		}
 		binary.BigEndian.PutUint64(rec.Value[1:], id)
 	}

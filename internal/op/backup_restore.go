@@ -36,7 +36,7 @@ type Restore struct {
 func (Refill) Code() Code                 { return CodeRefill }
 func (o Refill) AppendTo(b []byte) []byte { return o.Adopt.AppendTo(appendUint(b, o.Restore)) }
 func (r *reader) refill() Op              { return Refill{r.uint("restore"), r.adopt().(Adopt)} }
-func (o Refill) Apply(s State) Result     { return s.(Group).Refill(o) }
+func (o Refill) Apply(s State) Result     { return s.(Target).Refill(o) }
 func (o Refill) Check(l Limits) *Error    { return o.check(l) }
 
 // KeyAt names no keys, since nothing changes at them yet.
@@ -46,7 +46,7 @@ func (Suspend) Code() Code             { return CodeSuspend }
 func (Suspend) NumSlots() int          { return 1 }
 func (o Suspend) Slot(int) uint16      { return o.OnSlot }
 func (Suspend) Check(Limits) *Error    { return nil }
-func (o Suspend) Apply(s State) Result { return s.(Group).Suspend(o) }
+func (o Suspend) Apply(s State) Result { return s.(Target).Suspend(o) }
 func (o Suspend) AppendTo(b []byte) []byte {
 	return appendBool(appendUint(appendUint(b, uint64(o.OnSlot)), o.Restore), o.Blank)
 }
@@ -73,7 +73,7 @@ func (r *reader) endRestore() Op {
 	return o
 }
 func (o EndRestore) Apply(s State) Result {
-	s.(Group).EndRestore(o)
+	s.(Target).EndRestore(o)
 	return Result{}
 }
 

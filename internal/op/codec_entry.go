@@ -31,9 +31,9 @@ type Entry struct {
 	count int
 }
 
-// DecodeEntry returns the entry in b, and refers to its memory. [Entry.Next] decodes the commands.
-func DecodeEntry(b []byte) (Entry, error) {
-	r := newReader(b)
+// Entry returns the entry in b, and refers to its memory. [Entry.Next] decodes the commands.
+func (d *Decoders) Entry(b []byte) (Entry, error) {
+	r := d.reader(b)
 	fields := r.array("entry")
 	switch format := r.uint("format"); {
 	case r.err != nil:
@@ -76,8 +76,8 @@ func (e *Entry) Next() (Command, error) {
 }
 
 // CheckEntry returns why a replica could not read an entry, or nil. The replica would stop there.
-func CheckEntry(b []byte) error {
-	entry, err := DecodeEntry(b)
+func (d *Decoders) CheckEntry(b []byte) error {
+	entry, err := d.Entry(b)
 	if err != nil {
 		return err
 	}

@@ -124,9 +124,9 @@ func appendList[T any](b []byte, list []T, appendTo func([]byte, T) []byte) []by
 // zero, so a decoder reads all its fields and looks at err once. Slices it returns
 // alias b.
 type reader struct {
-	b     []byte
-	err   error
-	specs *[256]Spec // the table, for operations
+	b        []byte
+	err      error
+	decoders *Decoders // nil unless b has operations
 
 	checking bool // nobody needs the operations
 	request  bool // b is a request, not an entry of a log
@@ -139,7 +139,13 @@ type reader struct {
 	seriesSets *[]Set // see Entry.SeriesSets
 }
 
-func newReader(b []byte) reader { return reader{b: b, specs: &specs} }
+func newReader(b []byte) reader { return reader{b: b} }
+
+// Err returns the first error.
+func (r *reader) Err() error { return r.err }
+
+// More reports whether there is something left to read.
+func (r *reader) More() bool { return len(r.b) > 0 && r.err == nil }
 
 func (r *reader) fail(format string, args ...any) {
 	if r.err == nil {

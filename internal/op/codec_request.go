@@ -90,9 +90,9 @@ func (req *Request) AppendTo(b []byte) []byte {
 	return AppendCommand(b, req.Command())
 }
 
-// DecodeRequest returns the request that b holds. It aliases b.
-func DecodeRequest(b []byte) (Request, error) {
-	r := newReader(b)
+// Request returns the request that b holds. It aliases b.
+func (d *Decoders) Request(b []byte) (Request, error) {
+	r := d.reader(b)
 	r.request = true
 	r.tuple("request", 4)
 	var req Request

@@ -1,11 +1,13 @@
 package op
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/data/tree"
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 )
 
 // A hash whose fields all expire has two deadlines: that of its last field, and perhaps its own, from EXPIRE. Its record has the earlier
@@ -88,4 +90,27 @@ func (t *treeRecord) record(call *collection.Call, own int64) Record {
 	}
 	next.Deadline = cmp.Or(own, lastField)
 	return next
+}
+
+// shiftCollection adds so many ms to the times in a collection. It changes the root in next, and returns the changes of its pages.
+func shiftCollection(next *Record, old Record, slot uint16, by int64, lookup func(key []byte) (Record, bool)) (effects []Effect) {
+	p := pages{lookup: lookup, slot: slot}
+	t, ok := openTree(old, &p)
+	if !ok {
+		return nil
+	}
+	call := collection.Call{Tree: t.Tree, Type: t.kind}
+	changed := call.ShiftTimes(by)
+	if changed {
+		next.Value = bytes.Clone(t.encode())
+	}
+	if changed && old.EndsWithFields() {
+		label := old.label()
+		*next = next.withDeadlines(timeshift.Add(label[labelOwn], by), timeshift.Add(label[labelLastField], by))
+	}
+	for _, d := range p.drafts {
+		page := Record{Value: bytes.Clone(d.page), Protected: true}
+		effects = append(effects, Effect{Key: bytes.Clone(p.key(d.number)), Removes: d.page == nil, Record: page})
+	}
+	return effects
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/data/collection"
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 )
 
 // Pop takes elements out of a collection for a client of a node, as the same [Element] would. The node may die before they have reached
@@ -213,4 +214,15 @@ func (o Requeue) Apply(s State) Result {
 func ConfirmsDeliveries(o Op) bool {
 	removal, ok := o.(MDelete)
 	return ok && !slices.ContainsFunc(removal.Keys, func(key []byte) bool { return KindOf(key) != DeliveryKind })
+}
+
+// shiftDelivery returns the value of a delivery with so many ms added to its times.
+func shiftDelivery(value []byte, by int64) []byte {
+	d, ok := decodeDelivery(value)
+	if !ok {
+		return value
+	}
+	d.due = timeshift.Add(d.due, by)
+	d.ends = timeshift.Add(d.ends, by)
+	return d.encode()
 }

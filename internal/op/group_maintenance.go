@@ -10,7 +10,7 @@ func (Sweep) Code() Code                 { return CodeSweep }
 func (Sweep) NumSlots() int              { return 0 }
 func (o Sweep) AppendTo(b []byte) []byte { return appendInt(b, int64(o.Limit)) }
 func (r *reader) sweep() Op              { return Sweep{Limit: int(r.int("limit"))} }
-func (o Sweep) Apply(s State) Result     { return Result{Number: int64(s.(Group).Sweep(o.Limit))} }
+func (o Sweep) Apply(s State) Result     { return Result{Number: int64(s.(Target).Sweep(o.Limit))} }
 
 func (o Sweep) Check(Limits) *Error { return checkAtLeast("limit", int64(o.Limit), 1) }
 
@@ -42,7 +42,7 @@ func (r *reader) configure() Op {
 }
 
 func (o Configure) Apply(s State) Result {
-	s.(Group).Configure(o.Settings)
+	s.(Target).Configure(o.Settings)
 	return Result{}
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 )
 
@@ -13,37 +12,34 @@ import (
 // See docs/decisions/0108-cluster-time.md.
 func (h Hash) ShiftTimes(key []byte, rec Record, by int64, lookup func(key []byte) (Record, bool)) []Effect {
 	shift := shifterOf(KindOf(key))
-	s := recordShift{key: key, Record: rec, by: by, pages: pages{lookup: lookup, slot: h.SlotOf(key)}}
+	s := recordShift{key: key, Record: rec, by: by, slot: h.SlotOf(key), lookup: lookup}
 	s.Deadline = timeshift.Add(rec.Deadline, by)
 	shift(&s, rec)
-	if s.Deadline == rec.Deadline && len(s.pages.drafts) == 0 && bytes.Equal(s.Value, rec.Value) {
+	if s.Deadline == rec.Deadline && len(s.pages) == 0 && bytes.Equal(s.Value, rec.Value) {
 		return nil
 	}
-	var effects []Effect
-	for _, d := range s.pages.drafts {
-		page := Record{Value: bytes.Clone(d.page), Protected: true}
-		effects = append(effects, Effect{Key: bytes.Clone(s.pages.key(d.number)), Removes: d.page == nil, Record: page})
-	}
-	return append(effects, Effect{Key: key, Record: s.Record})
+	return append(s.pages, Effect{Key: key, Record: s.Record})
 }
 
 // recordShift is a record whose deadline is shifted already.
 type recordShift struct {
 	Record
-	key   []byte
-	by    int64
-	pages pages
+	key    []byte
+	by     int64
+	slot   uint16
+	lookup func(key []byte) (Record, bool)
+	pages  []Effect // that have changed
 }
 
 // shifterOf returns the function that completes a shift. Each kind must have one.
 func shifterOf(kind RecordKind) func(s *recordShift, old Record) {
 	switch kind {
 	case ValueKind, TreeKind, QueueKind:
-		return (*recordShift).collection
+		return func(s *recordShift, old Record) { s.pages = shiftCollection(&s.Record, old, s.slot, s.by, s.lookup) }
 	case LockKind:
-		return (*recordShift).lock
+		return func(s *recordShift, old Record) { s.Value = shiftLock(old, s.by) }
 	case DeliveryKind:
-		return (*recordShift).delivery
+		return func(s *recordShift, old Record) { s.Value = shiftDelivery(old.Value, s.by) }
 	case TermKind:
 		return (*recordShift).term
 	case LimitKind:
@@ -83,40 +79,5 @@ func (s *recordShift) term(Record) {
 	if bytes.Equal(s.key, termKey) {
 		s.word(0, s.by)
 		s.word(1, s.by)
-	}
-}
-
-func (s *recordShift) lock(old Record) {
-	l := decodeLock(old)
-	for i := range l.places {
-		l.places[i].deadline = timeshift.Add(l.places[i].deadline, s.by)
-	}
-	s.Value = l.encode()
-}
-
-func (s *recordShift) delivery(old Record) {
-	d, ok := decodeDelivery(old.Value)
-	if !ok {
-		return
-	}
-	d.due = timeshift.Add(d.due, s.by)
-	d.ends = timeshift.Add(d.ends, s.by)
-	s.Value = d.encode()
-}
-
-func (s *recordShift) collection(old Record) {
-	t, ok := openTree(old, &s.pages)
-	if !ok {
-		return
-	}
-	call := collection.Call{Tree: t.Tree, Type: t.kind}
-	changed := call.ShiftTimes(s.by)
-	if !changed {
-		return
-	}
-	s.Value = bytes.Clone(t.encode())
-	if old.EndsWithFields() {
-		label := old.label()
-		s.Record = s.withDeadlines(timeshift.Add(label[labelOwn], s.by), timeshift.Add(label[labelLastField], s.by))
 	}
 }

@@ -50,7 +50,7 @@ func (o Inherit) Check(Limits) *Error {
 
 func (Split) Code() Code             { return CodeSplit }
 func (Split) NumSlots() int          { return 0 }
-func (o Split) Apply(s State) Result { return Result{Unmet: !s.(Group).Split(o)} }
+func (o Split) Apply(s State) Result { return Result{Unmet: !s.(Target).Split(o)} }
 
 func (o Split) AppendTo(b []byte) []byte {
 	b = appendArray(appendUint(appendUint(b, o.Change), o.Child), len(o.Slots))
@@ -88,6 +88,6 @@ func (o EndSplit) AppendTo(b []byte) []byte { return appendBool(appendUint(b, o.
 func (r *reader) endSplit() Op              { return EndSplit{Change: r.uint("change"), Gone: r.bool("gone")} }
 
 func (o EndSplit) Apply(s State) Result {
-	s.(Group).EndSplit(o)
+	s.(Target).EndSplit(o)
 	return Result{}
 }

@@ -84,7 +84,7 @@ func forbids(o Op, u *asking) *Error {
 		}
 	}
 	keys, keyful := o.(Keyful)
-	if class := specs[o.Code()].Class; class > ClassWrite || !keyful || Has(o, ForAdmins) || keys.NumSlots() == 0 {
+	if class := ClassOf(o); class > ClassWrite || !keyful || Has(o, ForAdmins) || keys.NumSlots() == 0 {
 		return lacksAbility(u, access.Admin)
 	}
 	reads, writes := Has(o, ReadOnly) || Has(o, Counts) || showsValue(o), !Has(o, ReadOnly)

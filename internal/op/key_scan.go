@@ -21,7 +21,7 @@ type Scan struct {
 	Attached bool
 	// Locks asks for locks instead, with Prefix for their names. Items then have the name as the key and, of
 	// the holder, the owner as the value, the token as the version, and how long its lease lasts.
-	Locks bool
+	Locks LockReader
 	// Queues asks for queues instead, in the same way. The value is what [collection.ReadStatus] reads.
 	Queues bool
 	// Outboxes asks for outboxes instead, in the same way. An outbox has parts in many slots. It is on a page once, and can be on the next
@@ -40,7 +40,7 @@ type Scan struct {
 // named returns the kind of records that are asked for by their names, ValueKind if it is none.
 func (o Scan) named() RecordKind {
 	switch {
-	case o.Locks:
+	case o.Locks != nil:
 		return LockKind
 	case o.Queues:
 		return QueueKind
@@ -78,7 +78,7 @@ func (o Scan) Code() Code {
 		return CodeScanFronts
 	case o.Attached:
 		return CodeScanAttached
-	case o.Locks:
+	case o.Locks != nil:
 		return CodeScanLocks
 	case o.Queues:
 		return CodeScanQueues
@@ -190,7 +190,7 @@ func (o Scan) Read(v View) Result {
 			}
 			switch named {
 			case LockKind:
-				if it := lockItem(v, k); it.Found {
+				if it := o.Locks.Item(v, k); it.Found {
 					res.Items = append(res.Items, it)
 				}
 			case QueueKind:
@@ -220,4 +220,9 @@ func (o Scan) Read(v View) Result {
 		}
 	}
 	return res
+}
+
+// LockReader tells what a scan shows of the record of a lock.
+type LockReader interface {
+	Item(v View, k Keyed) Item
 }

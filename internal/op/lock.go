@@ -3,6 +3,8 @@ package op
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/ringraft/ringraft/internal/sys/timeshift"
 )
 
 // A lock is an attached record in the slot of its name. Its value lists who holds it, and then who waits
@@ -254,3 +256,12 @@ func checkName(name []byte) *Error {
 }
 
 func checkLease(ttl int64) *Error { return checkMillis("ttl", ttl, MinLease, MaxLease) }
+
+// shiftLock returns the value of a lock with so many ms added to its leases. It has all tokens, so the record may get another version.
+func shiftLock(rec Record, by int64) []byte {
+	l := decodeLock(rec)
+	for i := range l.places {
+		l.places[i].deadline = timeshift.Add(l.places[i].deadline, by)
+	}
+	return l.encode()
+}

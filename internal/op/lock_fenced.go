@@ -40,8 +40,10 @@ func (o Fenced) inner() Keyful { return o.Op.(Keyful) }
 // would take long.
 func (o Fenced) NumSlots() int { return 2 * o.inner().NumSlots() }
 
-// KeyAt returns the keys of Op, then those of the guards. The slot of the lock has none.
+// SlotIn puts a guard into the slot of its key, also if it needs no record.
+func (o Fenced) SlotIn(h Hash, i int) uint16 { return h.SlotAt(o.inner(), i%o.inner().NumSlots()) }
 
+// KeyAt returns the keys of Op, then those of the guards. The slot of the lock has none.
 func (o Fenced) KeyAt(h Hash, i int) []byte {
 	if i < o.inner().NumSlots() {
 		return o.inner().KeyAt(h, i)

@@ -156,9 +156,12 @@ func (o ShowLock) Read(v View) Result {
 	return res
 }
 
-// lockItem is what a scan of locks tells of one: its name and its holder.
-func lockItem(v View, k Keyed) Item {
+// Item is what a scan of locks tells of one: its name and its holder.
+func (Holders) Item(v View, k Keyed) Item {
 	name := []byte(k.Key)[attachedHead:]
 	res := Holder{Name: name}.Read(v)
 	return Item{Key: name, Found: res.Found, Version: res.Version, Value: bytes.Clone(res.Value), TTL: res.TTL}
 }
+
+// Holders is the [LockReader] that shows the holder of each lock.
+type Holders struct{}

@@ -146,8 +146,9 @@ func (o Emit) Apply(s State) Result {
 	part := outboxKey(slot, o.Outbox)
 	p := o.part(s, part)
 	size, grow := o.cost(s, part, &p)
-	if r, ok := s.(*overlay); ok && r.brief {
-		return Result{Err: r.reserve(grow)}
+	reserved, full := reserveOnly(s, grow)
+	if reserved {
+		return Result{Err: full}
 	}
 	number := p.next
 	p.until = o.deadline(s, slot, p)
@@ -164,3 +165,7 @@ func (o Emit) Apply(s State) Result {
 	}
 	return Result{Number: int64(number)}
 }
+
+var _ Emitter = Emit{}
+
+func (o Emit) EventBytes() int { return o.valueBytes() }

@@ -203,7 +203,7 @@ func decodeEvent(value []byte) (e OutboxEvent) {
 
 // DecodeEventParts returns the parts in the Detail of a result of [ReadEvents].
 func DecodeEventParts(detail []byte) (parts []EventPart, err error) {
-	for r := newReader(bytes.Clone(detail)); len(r.b) > 0 && r.err == nil; err = r.err {
+	for r := newReader(bytes.Clone(detail)); r.More(); err = r.Err() {
 		r.tuple("part", 5)
 		p := EventPart{OnSlot: r.slot("slot"), Next: r.uint("next"), Missed: r.uint("missed"), Failures: r.uint("failures")}
 		for range r.list("events", MaxKeys) {

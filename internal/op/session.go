@@ -57,10 +57,8 @@ func (r *reader) command(sets *[]Set) Command {
 	case spec.Code == CodeSet && sets != nil:
 		*sets = append(*sets, r.setFields())
 		c.Op = &(*sets)[len(*sets)-1]
-	case spec.Code == CodeSeries && r.seriesSets != nil:
-		c.Op = r.seriesWithSets()
 	default:
-		c.Op = spec.decode(r)
+		c.Op = r.decoders[spec.Code](r)
 	}
 	return c
 }

@@ -10,15 +10,6 @@ type Group interface {
 	State
 	Quotas
 
-	// Sweep removes up to limit records, sessions, and what is kept of transactions that are past their end, then records over a limit
-	// that was lowered, and returns how many.
-	Sweep(limit int) int
-	// Configure sets the group's byte limit and policy of eviction, unless settings of a later epoch hold
-	// already. What is over it is evicted by this entry and later ones, some by each.
-	Configure(s GroupSettings)
-	// EvictDownTo evicts a bounded number of records. It is done if at most so many logical bytes are left, or nothing can be evicted.
-	// With an owner, it takes only other keys under the rule of that key.
-	EvictDownTo(keep int64, spareLong bool, owner []byte) (done bool)
 	// RoomForPieces returns an error unless so many more logical bytes of drafts and staged operations fit.
 	RoomForPieces(bytes int64) *Error
 	// SetOverdraft lets the following changes exceed the limits.
@@ -30,6 +21,8 @@ type Group interface {
 	OpenSession(ttl int64, owner uint64) (id uint64, err *Error)
 	// CloseSession ends a session, with the answers kept for it, and reports whether it had not ended before.
 	CloseSession(id uint64) (existed bool)
+	// Decode returns an encoded operation of any subject.
+	Decode(b []byte) (Op, error)
 	// ApplyStaged applies o as a command of the entry, unless its slots have moved or its keys are locked.
 	ApplyStaged(o Write) Result
 	// NameChange sets the names of the keyspace events for the next change of key, or none. namesKey is the key of their event.
@@ -46,16 +39,8 @@ type Group interface {
 
 	// These apply the operations of their names.
 
-	Split(o Split) (done bool)
-	EndSplit(o EndSplit)
-	Refill(o Refill) Result
-	Suspend(o Suspend) Result
-	EndRestore(o EndRestore)
-	SetClock(o SetClock) (hasLogOffset bool)
 	Flush(o Flush) (complete bool)
 	NoteFlush(o NoteFlush)
-	StoreDictionary(d *compressed.Dictionary) (stored bool)
-	RetireDictionary(id compressed.ID)
 }
 
 // PageStore is a [Group] with faster ways to the pages of collections. They give the same results as Lookup and Store.

@@ -4,7 +4,7 @@ package op
 func Specs() []Spec {
 	var known []Spec
 	for _, s := range specs {
-		if s.decode != nil {
+		if s.Name != "" {
 			known = append(known, s)
 		}
 	}

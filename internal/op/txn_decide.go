@@ -125,11 +125,8 @@ func (o Decide) rehearse(s State) *Error {
 	if quiet(o.Compares) && succeed(s, o.Ops, decisionRoom) {
 		return nil
 	}
-	rehearsal := newTrialOverlay(s)
-	rehearsal.grown = decisionRoom
-	rehearsal.quiet = true
-	_, err := rehearse(rehearsal, o.Ops)
-	if err == nil && o.Payload+int64(rehearsal.payload) > MaxPayload {
+	payload, err := tryAll(s, o.Ops, decisionRoom)
+	if err == nil && o.Payload+int64(payload) > MaxPayload {
 		err = errAnswerTooLarge()
 	}
 	return err

@@ -66,7 +66,7 @@ func cutPieces(encoded []byte, located []locatedOp) (pieces []Attach) {
 			start := located[0].start
 			cutAnywhereUpTo(start)
 			cut = located[whole-1].end
-			pieces = append(pieces, Attach{Value: encoded[start:cut:cut], wholeOps: true})
+			pieces = append(pieces, Attach{Value: encoded[start:cut:cut], WholeOps: true})
 		}
 		located = located[max(whole, 1):]
 	}
@@ -89,15 +89,11 @@ func leadingPiece(located []locatedOp) int {
 
 // piece compresses the strings of a piece with whole operations.
 func (c Compressor) piece(o Attach) (Op, bool) {
-	if !o.wholeOps {
+	if !o.WholeOps {
 		return nil, false
 	}
-	var ops []Op
-	r := newReader(o.Value)
-	for len(r.b) > 0 && r.err == nil {
-		ops = append(ops, r.op(inTxn))
-	}
-	if r.err != nil { // the group will refuse the transaction
+	ops, err := allDecoders.List(o.Value)
+	if err != nil { // the group will refuse the transaction
 		return nil, false
 	}
 	ops, changed := c.all(ops)

@@ -1,6 +1,9 @@
 package op
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // A write of several operations first runs them on an overlay, unless they cannot fail. So it changes all records or none.
 
@@ -19,6 +22,46 @@ func applyAll(s State, ops []Op, quiet bool) ([]Result, *Error) {
 		}
 	}
 	return runTogether(s, ops, quiet), nil
+}
+
+// tryAll rehearses operations that must leave spare bytes. It returns the payload of their results.
+func tryAll(s State, ops []Op, spare int64) (payload int, err *Error) {
+	rehearsal := newTrialOverlay(s)
+	rehearsal.grown = spare
+	rehearsal.quiet = true
+	_, err = rehearse(rehearsal, ops)
+	return rehearsal.payload, err
+}
+
+// effectsOf rehearses operations, and returns what they would do to each record. That is valid until the next change. If it is quiet, it
+// returns no results. lean is as in [Part].
+func effectsOf(s State, ops []Op, quiet, lean bool) (effects []Effect, results []Result, err *Error) {
+	if err := withinQuotas(s, ops); err != nil {
+		return nil, nil, err
+	}
+	rehearsal := &overlay{State: s, changed: make(map[string]*change, len(ops)), order: make([]string, 0, len(ops)), quiet: quiet}
+	results, err = rehearse(rehearsal, ops)
+	if err != nil {
+		return nil, nil, err
+	}
+	effects = slices.Grow(effects, len(rehearsal.order))
+	for _, key := range rehearsal.order { // more than the operations name: also pages of collections
+		e := rehearsal.effectOn([]byte(key), lean)
+		effects = append(effects, e)
+		slot := s.SlotHash().SlotOf(e.Key)
+		s.Raise(slot, rehearsal.raised[slot]) // no later collection gets the id of a new one here
+	}
+	return effects, results, nil
+}
+
+// reserveOnly keeps room for records, if s is a rehearsal that need not keep them.
+func reserveOnly(s State, grow int64) (reserved bool, err *Error) {
+	rehearsal, rehearsed := s.(*overlay)
+	if !rehearsed || !rehearsal.brief {
+		return false, nil
+	}
+	rehearsal.grown += grow
+	return true, rehearsal.fits()
 }
 
 // runTogether runs operations that are known to succeed. If it is quiet, it returns no results.

@@ -48,7 +48,7 @@ func Operations() []op.Op {
 		op.Series{Ops: []op.Op{op.Set{Key: key, Value: value}, op.Get{Key: key}, op.Delete{Key: other}, op.Delete{Key: other}}},
 		op.Splice{Key: key, At: op.AtEnd, Part: value, Mask: []byte{}, Max: 1 << 20}, op.Splice{Key: key, At: 1 << 20, Part: []byte{1}, Mask: []byte{3}, Max: 1 << 24},
 		op.Place{Name: key, Token: 7, Wait: 50}, op.Held{Name: key, Token: 7}, op.Holder{Name: key, Known: 7, Wait: 10}, op.ShowLock{Name: key}, op.AwaitJob{Name: key, Wait: 50},
-		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Values: true, Locks: true},
+		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Values: true, Locks: op.Holders{}},
 		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Values: true, Queues: true},
 		op.Scan{Prefix: []byte("p"), Cursor: op.ScanCursor(7, []byte("pa")), Last: 9, Limit: 10, Values: true, Outboxes: true},
 		op.Follow{OnSlot: op.XXHash.SlotOf(key), Key: key, From: op.Cursor{Index: 1 << 40, Number: 3}, Limit: 10, Wait: 100}, op.Follow{Key: []byte("p"), Prefix: true, Limit: 1},

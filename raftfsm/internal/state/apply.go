@@ -103,3 +103,5 @@ func (s *State) applyWrite(o op.Op) op.Result {
 	s.records.Hash().EachUse(o, &res, func(key []byte) { s.records.Order().NoteRead(key, stamp) })
 	return res
 }
+
+func (s *State) Decode(b []byte) (op.Op, error) { return op.Decode(b) }

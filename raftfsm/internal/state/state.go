@@ -70,7 +70,7 @@ type (
 )
 
 var (
-	_ op.Group     = (*State)(nil)
+	_ op.Target    = (*State)(nil)
 	_ op.PageStore = (*State)(nil)
 )
 

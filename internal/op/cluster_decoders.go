@@ -1,0 +1,32 @@
+package op
+
+// clusterDecoders has the operations of this package.
+var clusterDecoders = Decoders{
+	CodeHello:          (*reader).hello,
+	CodeMap:            (*reader).clusterMap,
+	CodeStatus:         (*reader).status,
+	CodeTransfer:       (*reader).transfer,
+	CodeSetConfig:      (*reader).setConfig,
+	CodeUpgrade:        (*reader).upgrade,
+	CodeSetNode:        (*reader).setNode,
+	CodeSetGroups:      (*reader).setGroups,
+	CodeRecover:        (*reader).recoverGroup,
+	CodeSave:           (*reader).save,
+	CodeReadSaved:      (*reader).readSaved,
+	CodeHistory:        (*reader).history,
+	CodeSetReaders:     (*reader).setReaders,
+	CodeRestore:        (*reader).restore,
+	CodeSetUser:        (*reader).setUser,
+	CodeChangeUser:     (*reader).changeUser,
+	CodeListUsers:      (*reader).listUsers,
+	CodeLogin:          (*reader).login,
+	CodeInvite:         (*reader).invite,
+	CodeAccept:         (*reader).accept,
+	CodeRevoke:         (*reader).revoke,
+	CodeHotKeys:        (*reader).hotKeys,
+	CodePin:            (*reader).pin,
+	CodeSetRule:        (*reader).setRule,
+	CodeBeginFlush:     (*reader).beginFlush,
+	CodeRestorePrivate: (*reader).restorePrivate,
+	CodeRestorePoint:   (*reader).restorePoint,
+}
