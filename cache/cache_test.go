@@ -18,6 +18,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 func TestValuesAreStoredAsTheirCodecSays(t *testing.T) {
@@ -280,7 +281,7 @@ func TestAUserWithAPrefixCanUseAllOfIt(t *testing.T) {
 	cluster, first := start(t, 2)
 	secret, kept := access.NewSecret()
 	addUser := func(by *process, name string, rights access.Rights) *process {
-		if err := direct.Of(by.Client).Change(t.Context(), op.SetUser{Account: access.Account{Name: name, Secrets: []access.Secret{kept}, Rights: rights}}); err != nil {
+		if err := direct.Of(by.Client).Change(t.Context(), clusterop.SetUser{Account: access.Account{Name: name, Secrets: []access.Secret{kept}, Rights: rights}}); err != nil {
 			t.Fatal(err)
 		}
 		return newProcess(t, cluster, client.Config{User: name, Secret: secret})

@@ -7,6 +7,8 @@ import (
 	"github.com/ringraft/ringraft/client/cacheaside"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport"
@@ -49,7 +51,7 @@ func New(ctx context.Context, cfg Config) (*Client, error) {
 func login(ctx context.Context, conn *transport.Conn, cfg Config) (caller.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, cfg.DialTimeout)
 	defer cancel()
-	if _, err := caller.Ask(ctx, conn, op.Login{Name: cfg.User, Secret: cfg.Secret}); err != nil {
+	if _, err := caller.Ask(ctx, conn, clusterop.Login{Name: cfg.User, Secret: cfg.Secret}); err != nil {
 		_ = conn.Close() // the first error says more
 		return nil, fmt.Errorf("logging in as %s: %w", cfg.User, err)
 	}
@@ -105,7 +107,7 @@ func (c *Client) slotHash() op.Hash { return c.caller.Map().Hash }
 
 // do does an operation. level is that of a read.
 func (c *Client) do(ctx context.Context, o op.Op, level Level) (op.Result, error) {
-	if txn, ok := o.(op.Txn); !ok || !c.caller.Oversized(txn) { // else its coordinator checks it
+	if txn, ok := o.(txnop.Txn); !ok || !c.caller.Oversized(txn) { // else its coordinator checks it
 		limits := caller.Limits
 		limits.Hash = c.slotHash()
 		if err := o.Check(limits); err != nil {

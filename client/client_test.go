@@ -19,6 +19,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
 )
@@ -249,7 +250,7 @@ func TestClusterCalls(t *testing.T) {
 	}
 	for must[placement.Map](t)(c.Map(ctx)).Settings.MaxBytes != 1<<30 { // until the node that is asked has it
 	}
-	status := must[[]op.NodeStatus](t)(direct.Of(c).Status(ctx))
+	status := must[[]clusterop.NodeStatus](t)(direct.Of(c).Status(ctx))
 	if len(status) != 3 || status[0].Node != "n1" || len(status[0].Replicas) != 5 {
 		t.Errorf("status = %+v, want three nodes with five replicas each", status)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -71,7 +72,7 @@ func checkConsumer(o Outbox, group string, lease time.Duration) error {
 	if lease < op.MinLease*time.Millisecond {
 		return op.Invalid("lease", "is %v; it must be at least %d ms", lease, op.MinLease)
 	}
-	claim := op.TakeEvents{Outbox: []byte(o.name), Group: []byte(group), Parts: []op.EventReader{{Lease: leaseOf(lease)}}}
+	claim := outboxop.TakeEvents{Outbox: []byte(o.name), Group: []byte(group), Parts: []outboxop.EventReader{{Lease: leaseOf(lease)}}}
 	if err := claim.Check(caller.Limits); err != nil {
 		return err
 	}
@@ -137,7 +138,7 @@ func (c *consumer) follow(ctx context.Context, first, last uint16) {
 			c.loops.Go(func() { c.follow(ctx, run+1, rest) })
 			last, from = run, first
 		}
-		ask := op.ReadEvents{Group: []byte(c.group), First: first, Last: last, From: from, Limit: mostHeld, Wait: op.MaxWait}
+		ask := outboxop.ReadEvents{Group: []byte(c.group), First: first, Last: last, From: from, Limit: mostHeld, Wait: op.MaxWait}
 		if c.untilEmpty {
 			handling.Wait()
 			ask.Wait = 0
@@ -168,7 +169,7 @@ func (c *consumer) follow(ctx context.Context, first, last uint16) {
 }
 
 // take takes parts, and starts to handle their events.
-func (c *consumer) take(ctx context.Context, read []op.EventPart, handling *sync.WaitGroup) error {
+func (c *consumer) take(ctx context.Context, read []outboxop.EventPart, handling *sync.WaitGroup) error {
 	if !c.reserve(ctx, len(read)) {
 		return ctx.Err()
 	}
@@ -228,7 +229,7 @@ func (c *consumer) handlePart(ctx context.Context, p *eventPart) {
 		if !p.enter(state) || !c.tell(p) || !p.has() || state == partLeft {
 			return
 		}
-		ask := op.ReadEvents{First: p.slot, Last: p.slot, From: p.slot, After: p.next - 1, Limit: mostHeld}
+		ask := outboxop.ReadEvents{First: p.slot, Last: p.slot, From: p.slot, After: p.next - 1, Limit: mostHeld}
 		more, _, err := c.outbox.readEvents(ctx, ask)
 		if p.events = nil; err == nil && len(more) > 0 {
 			p.events, p.missed = more[0].Events, more[0].Missed

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // A counter in parts has a record for each. Each part has its share of the bounds, and together these are the bounds of the counter. So the counter
@@ -190,7 +191,7 @@ func (a *sum) addPieces(ctx context.Context, x *addend, steps []int64) (answered
 
 // commit changes several parts in one step. If one of them has no room any more, nothing happens, and the error matches op.ErrConflict.
 func (a *sum) commit(ctx context.Context, steps []int64) error {
-	var all op.Txn
+	var all txnop.Txn
 	for i, n := range steps {
 		if n != 0 {
 			all.Then = append(all.Then, a.step(i, n))

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 )
 
 // Campaign waits until candidate leads an election, and returns its term of office. The token of a term is higher
@@ -20,7 +21,7 @@ func (c *Client) Campaign(ctx context.Context, election, candidate string, opts 
 		// The candidate led before it was started again. That term ends by itself.
 		last, err := c.Holder(ctx, election)
 		if err == nil {
-			_, err = c.holder(ctx, op.Holder{Name: []byte(election), Known: last.Token, Wait: op.MaxWait}, Local)
+			_, err = c.holder(ctx, lockop.Holder{Name: []byte(election), Known: last.Token, Wait: op.MaxWait}, Local)
 		}
 		if err != nil {
 			return nil, err
@@ -35,7 +36,7 @@ func (c *Client) Leaders(ctx context.Context, election string) iter.Seq2[Holder,
 		now, err := c.Holder(ctx, election)
 		for err == nil && yield(now, nil) {
 			for known := now.Token; now.Token == known && err == nil; {
-				now, err = c.holder(ctx, op.Holder{Name: []byte(election), Known: known, Wait: op.MaxWait}, Session)
+				now, err = c.holder(ctx, lockop.Holder{Name: []byte(election), Known: known, Wait: op.MaxWait}, Session)
 			}
 		}
 		if err != nil {

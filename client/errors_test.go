@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/sealed"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 func TestTheCauseOfAContextIsNoOutcome(t *testing.T) {
@@ -26,7 +27,7 @@ func TestTheCauseOfAContextIsNoOutcome(t *testing.T) {
 }
 
 func TestATransactionUnderALockIsResolvedAsOne(t *testing.T) {
-	o := op.Fenced{Name: []byte("l"), Token: 1, Op: op.Txn{Then: []op.Op{op.Delete{Key: []byte("k")}}}}
+	o := txnop.Fenced{Name: []byte("l"), Token: 1, Op: txnop.Txn{Then: []op.Op{op.Delete{Key: []byte("k")}}}}
 	ticket := Ticket{Cluster: "c", Group: 1, Session: 1, Sequence: 1, Operation: op.Append(nil, o)}
 	for _, met := range []bool{true, false} {
 		if r, err := answering(t, always(op.Result{Unmet: !met})).Resolve(t.Context(), ticket); err != nil || r.Txn.Met != met {

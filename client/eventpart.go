@@ -8,14 +8,15 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 )
 
 // eventPart is what a consumer has taken of an outbox: the events of a slot. No other consumer of the group gets them before the lease
 // ends.
 type eventPart struct {
 	slot   uint16
-	events []op.OutboxEvent // in front of what is to be handled
-	missed uint64           // before the first of them
+	events []outboxop.OutboxEvent // in front of what is to be handled
+	missed uint64                 // before the first of them
 
 	mu       sync.Mutex
 	token    uint64
@@ -38,7 +39,7 @@ const (
 	partGone           // it no longer has the part
 )
 
-func newEventParts(read []op.EventPart) []*eventPart {
+func newEventParts(read []outboxop.EventPart) []*eventPart {
 	parts := make([]*eventPart, len(read))
 	for i, p := range read {
 		parts[i] = &eventPart{slot: p.OnSlot, events: p.Events, missed: p.Missed, next: p.Next, failures: p.Failures}
@@ -47,11 +48,11 @@ func newEventParts(read []op.EventPart) []*eventPart {
 }
 
 // claim is what the cluster is to know of the part. ok is false if the consumer does not have it.
-func (p *eventPart) claim(lease time.Duration) (r op.EventReader, ok bool) {
+func (p *eventPart) claim(lease time.Duration) (r outboxop.EventReader, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.claimed = p.state
-	r = op.EventReader{OnSlot: p.slot, Token: p.token, Next: p.next, Lease: leaseOf(lease), Failures: p.failures, Done: p.state == partDone}
+	r = outboxop.EventReader{OnSlot: p.slot, Token: p.token, Next: p.next, Lease: leaseOf(lease), Failures: p.failures, Done: p.state == partDone}
 	if p.state == partLeft {
 		r.Lease = leaseOf(p.pause)
 	}
@@ -137,13 +138,13 @@ func (c *Client) doInGroup(ctx context.Context, o op.Routed, level Level) (op.Re
 
 // readEvents reads events of the outbox in slots that belong to one group of replicas. If others have taken all there are, again is when to
 // look once more.
-func (o Outbox) readEvents(ctx context.Context, ask op.ReadEvents) (parts []op.EventPart, again time.Duration, err error) {
+func (o Outbox) readEvents(ctx context.Context, ask outboxop.ReadEvents) (parts []outboxop.EventPart, again time.Duration, err error) {
 	ask.Outbox = []byte(o.name)
 	res, err := o.client.doInGroup(ctx, ask, Session)
 	if err != nil {
 		return nil, 0, err
 	}
-	parts, err = op.DecodeEventParts(res.Detail)
+	parts, err = outboxop.DecodeEventParts(res.Detail)
 	return parts, duration(res.TTL), err
 }
 
@@ -167,7 +168,7 @@ func (o Outbox) claim(ctx context.Context, group string, parts []*eventPart, lea
 
 // claimTogether is claim for parts of one group of replicas.
 func (o Outbox) claimTogether(ctx context.Context, group string, parts []*eventPart, lease time.Duration) error {
-	ask := op.TakeEvents{Outbox: []byte(o.name), Group: []byte(group)}
+	ask := outboxop.TakeEvents{Outbox: []byte(o.name), Group: []byte(group)}
 	var asked []*eventPart
 	for _, p := range parts {
 		if r, ok := p.claim(lease); ok {

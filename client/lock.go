@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -106,10 +107,10 @@ func newLockOptions(opts []LockOption) lockOptions {
 	return o
 }
 
-func (o lockOptions) acquire(name string) (op.Acquire, error) {
-	ask := op.Acquire{Name: []byte(name), Units: o.units, Of: o.of, TTL: leaseOf(o.ttl), Wait: o.wait > 0, Owner: []byte(o.owner)}
+func (o lockOptions) acquire(name string) (lockop.Acquire, error) {
+	ask := lockop.Acquire{Name: []byte(name), Units: o.units, Of: o.of, TTL: leaseOf(o.ttl), Wait: o.wait > 0, Owner: []byte(o.owner)}
 	if err := ask.Check(caller.Limits); err != nil {
-		return op.Acquire{}, err
+		return lockop.Acquire{}, err
 	}
 	return ask, nil
 }
@@ -275,7 +276,7 @@ func (c *Client) Renew(ctx context.Context, name string, token uint64, ttl time.
 	if ttl < 0 { // the operation has another use for that
 		return op.Invalid("ttl", "is %v; it must be at least %d ms, or 0 for as long as before", ttl, op.MinLease)
 	}
-	res, err := c.do(ctx, op.Renew{Name: []byte(name), Token: token, TTL: leaseOf(ttl)}, Local)
+	res, err := c.do(ctx, lockop.Renew{Name: []byte(name), Token: token, TTL: leaseOf(ttl)}, Local)
 	if err == nil && res.Unmet {
 		err = notHeld(name, token)
 	}
@@ -284,16 +285,16 @@ func (c *Client) Renew(ctx context.Context, name string, token uint64, ttl time.
 
 // Release unlocks the lock with this name and token. If the lock was lost, the error is ErrFenced.
 func (c *Client) Release(ctx context.Context, name string, token uint64) error {
-	return c.release(ctx, op.Release{Name: []byte(name), Token: token})
+	return c.release(ctx, lockop.Release{Name: []byte(name), Token: token})
 }
 
 // Break takes a lock away from the holder with this token. The cluster records that as an event. Only administrators
 // may do this.
 func (c *Client) Break(ctx context.Context, name string, token uint64) error {
-	return c.release(ctx, op.Release{Name: []byte(name), Token: token, Broken: true})
+	return c.release(ctx, lockop.Release{Name: []byte(name), Token: token, Broken: true})
 }
 
-func (c *Client) release(ctx context.Context, o op.Release) error {
+func (c *Client) release(ctx context.Context, o lockop.Release) error {
 	res, err := c.do(ctx, o, Local)
 	if err == nil && !res.Found {
 		err = notHeld(string(o.Name), o.Token)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 )
 
 // queued is a place in the queue for a lock.
@@ -52,7 +53,7 @@ func (q *queued) look(ctx context.Context) (Grant, error) {
 	if !q.until.IsZero() {
 		patience = min(patience, time.Until(q.until))
 	}
-	place := op.Place{Name: []byte(q.name), Token: q.token, Wait: min(patience.Milliseconds(), op.MaxWait)}
+	place := lockop.Place{Name: []byte(q.name), Token: q.token, Wait: min(patience.Milliseconds(), op.MaxWait)}
 	if place.Wait > 0 {
 		sent := time.Now()
 		res, err := q.client.do(ctx, place, Session)
@@ -71,7 +72,7 @@ func (q *queued) look(ctx context.Context) (Grant, error) {
 		}
 	}
 	sent := time.Now()
-	res, err := q.client.do(ctx, op.Renew{Name: []byte(q.name), Token: q.token}, Local)
+	res, err := q.client.do(ctx, lockop.Renew{Name: []byte(q.name), Token: q.token}, Local)
 	switch {
 	case err != nil:
 		return Grant{}, err
@@ -104,5 +105,5 @@ const (
 func (q *queued) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), quitTime)
 	defer cancel()
-	_, _ = q.client.do(ctx, op.Release{Name: []byte(q.name), Token: q.token}, Local) // else its lease ends
+	_, _ = q.client.do(ctx, lockop.Release{Name: []byte(q.name), Token: q.token}, Local) // else its lease ends
 }

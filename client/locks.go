@@ -10,6 +10,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // LockAll takes several locks, all or none. If all are free, that is one step. Otherwise it waits for one after the
@@ -32,7 +34,7 @@ func (c *Client) LockAll(ctx context.Context, names []string, opts ...LockOption
 
 // acquireAll takes all locks in one transaction, or none.
 func (c *Client) acquireAll(ctx context.Context, names []string, o lockOptions) ([]Grant, error) {
-	var txn op.Txn
+	var txn txnop.Txn
 	o.wait = 0
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
@@ -145,17 +147,17 @@ type Holder struct {
 
 // Holder returns who holds a lock: the first one, if there are several. The Token is 0 if nobody does.
 func (c *Client) Holder(ctx context.Context, name string) (Holder, error) {
-	return c.holder(ctx, op.Holder{Name: []byte(name)}, Fresh)
+	return c.holder(ctx, lockop.Holder{Name: []byte(name)}, Fresh)
 }
 
-func (c *Client) holder(ctx context.Context, o op.Holder, level Level) (Holder, error) {
+func (c *Client) holder(ctx context.Context, o lockop.Holder, level Level) (Holder, error) {
 	res, err := c.do(ctx, o, level)
 	return Holder{string(res.Value), res.Version, res.Found, duration(res.TTL)}, err
 }
 
 // Holders returns the holders of a lock, then its waiters in their order. It returns at most 1,000.
 func (c *Client) Holders(ctx context.Context, name string) ([]Holder, error) {
-	res, err := c.do(ctx, op.ShowLock{Name: []byte(name)}, Fresh)
+	res, err := c.do(ctx, lockop.ShowLock{Name: []byte(name)}, Fresh)
 	var all []Holder
 	for _, it := range res.Items {
 		all = append(all, Holder{string(it.Key), it.Version, it.Found, duration(it.TTL)})
@@ -172,7 +174,7 @@ type NamedHolder struct {
 // Locks ranges over the locks whose names start with prefix, in no particular order. An error is the last element.
 func (c *Client) Locks(ctx context.Context, prefix string) iter.Seq2[NamedHolder, error] {
 	return func(yield func(NamedHolder, error) bool) {
-		for it, err := range c.named(ctx, op.Scan{Prefix: []byte(prefix), Locks: op.Holders{}}) {
+		for it, err := range c.named(ctx, op.Scan{Prefix: []byte(prefix), Locks: lockop.Holders{}}) {
 			if !yield(NamedHolder{string(it.Key), Holder{string(it.Value), it.Version, it.Found, duration(it.TTL)}}, err) {
 				return
 			}

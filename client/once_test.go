@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -121,7 +122,7 @@ func TestARepeatKeepsNoLongResultInItsSession(t *testing.T) {
 }
 
 func largestSessionBytes(t *testing.T, c *client.Client) (most int64) {
-	for _, node := range must[[]op.NodeStatus](t)(direct.Of(c).Status(t.Context())) {
+	for _, node := range must[[]clusterop.NodeStatus](t)(direct.Of(c).Status(t.Context())) {
 		for _, replica := range node.Replicas {
 			most = max(most, replica.SessionBytes)
 		}

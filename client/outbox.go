@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 )
 
 // Outbox is a list of events that are written together with the changes that they describe: see [EmitOp]. Each group
@@ -20,7 +20,7 @@ type Outbox struct {
 func (c *Client) OutboxAt(name string) Outbox { return Outbox{c, name} }
 
 // DefaultKeep is the age at which the cluster removes an event that all groups of consumers have handled.
-const DefaultKeep = op.DefaultKeep * time.Millisecond
+const DefaultKeep = outboxop.DefaultKeep * time.Millisecond
 
 // EmitOp puts an event about key into an outbox. In a [Txn] with the change, both happen or none. The key need not
 // exist. The event stays until all groups of consumers have handled it. With WithTTL, it expires after that time
@@ -29,8 +29,8 @@ const DefaultKeep = op.DefaultKeep * time.Millisecond
 // If key is also written in the transaction, or has the {tag} of a written key, the event needs no extra log entry.
 func EmitOp(outbox, key string, event []byte, opts ...WriteOption) Op {
 	o, err := newWriteOptions(withTTL, opts)
-	keep := cmp.Or(op.ExpireAfter(o.ttl), op.DefaultKeep)
-	return Op{op: op.Emit{Key: []byte(key), Outbox: []byte(outbox), Body: event, Keep: keep}, err: err}
+	keep := cmp.Or(outboxop.ExpireAfter(o.ttl), outboxop.DefaultKeep)
+	return Op{op: outboxop.Emit{Key: []byte(key), Outbox: []byte(outbox), Body: event, Keep: keep}, err: err}
 }
 
 // Emit puts an event about key into the outbox, without changing the key. It returns the event's id.
@@ -39,7 +39,7 @@ func (o Outbox) Emit(ctx context.Context, key string, event []byte, opts ...Writ
 	if err != nil {
 		return "", err
 	}
-	return op.EventID(o.client.slotHash().SlotOf([]byte(key)), uint64(res.Number)), nil
+	return outboxop.EventID(o.client.slotHash().SlotOf([]byte(key)), uint64(res.Number)), nil
 }
 
 // Emits adds an event about the same key to a [Client.Do]: both happen or none.
@@ -64,6 +64,6 @@ type OutboxEvent struct {
 	Failures uint64
 }
 
-func newOutboxEvent(slot uint16, e op.OutboxEvent) OutboxEvent {
-	return OutboxEvent{ID: op.EventID(slot, e.Number), Key: string(e.Key), Body: e.Body, Time: time.UnixMilli(e.Time)}
+func newOutboxEvent(slot uint16, e outboxop.OutboxEvent) OutboxEvent {
+	return OutboxEvent{ID: outboxop.EventID(slot, e.Number), Key: string(e.Key), Body: e.Body, Time: time.UnixMilli(e.Time)}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -251,7 +252,7 @@ func TestOutboxesRefuseBadInput(t *testing.T) {
 	t.Parallel()
 	_, c := startLocal(t, server.LocalConfig{})
 	nothing := func(context.Context, client.OutboxEvent) error { return nil }
-	long := strings.Repeat("x", op.MaxOutboxName+1)
+	long := strings.Repeat("x", outboxop.MaxOutboxName+1)
 	for field, err := range map[string]error{
 		"outbox: has a name of 0":   second(c.OutboxAt("").Emit(t.Context(), "a", nil)),
 		"outbox: has a name of 201": second(c.OutboxAt(long).Emit(t.Context(), "a", nil)),

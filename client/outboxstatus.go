@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 )
 
 // OutboxStatus is how many events an outbox has, and the backlog of each consumer group.
@@ -30,7 +31,7 @@ func (o Outbox) Status(ctx context.Context) (s OutboxStatus, err error) {
 	groups := map[string]bool{}
 	var all []op.Result
 	for first, last := range o.client.runs() {
-		res, err := o.client.doInGroup(ctx, op.ShowOutbox{Outbox: []byte(o.name), First: first, Last: last}, Fresh)
+		res, err := o.client.doInGroup(ctx, outboxop.ShowOutbox{Outbox: []byte(o.name), First: first, Last: last}, Fresh)
 		if errors.Is(err, errDivided) {
 			return o.Status(ctx)
 		}
@@ -90,14 +91,14 @@ func (o Outbox) Events(ctx context.Context) iter.Seq2[OutboxEvent, error] {
 	return func(yield func(OutboxEvent, error) bool) {
 		from, after := uint16(0), uint64(0)
 		for {
-			ask := op.ReadEvents{Outbox: []byte(o.name), First: from, From: from, Last: o.client.caller.Map().Run(from), After: after, Limit: op.MaxKeys}
+			ask := outboxop.ReadEvents{Outbox: []byte(o.name), First: from, From: from, Last: o.client.caller.Map().Run(from), After: after, Limit: op.MaxKeys}
 			res, err := o.client.doInGroup(ctx, ask, Fresh)
 			if errors.Is(err, errDivided) {
 				continue
 			}
-			var parts []op.EventPart
+			var parts []outboxop.EventPart
 			if err == nil {
-				parts, err = op.DecodeEventParts(res.Detail)
+				parts, err = outboxop.DecodeEventParts(res.Detail)
 			}
 			if err != nil {
 				yield(OutboxEvent{}, err)

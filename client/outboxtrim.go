@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 )
 
 // TrimOptions say which handled events [Outbox.Trim] leaves.
@@ -21,14 +22,14 @@ func (o Outbox) Trim(ctx context.Context, opts TrimOptions) (removed int64, err 
 	if err != nil || len(status.Groups) == 0 || status.Events == 0 || status.Oldest < opts.OlderThan {
 		return 0, err
 	}
-	trim := op.TrimOutbox{Age: opts.OlderThan.Milliseconds(), SpareExpiring: opts.SpareExpiring}
+	trim := outboxop.TrimOutbox{Age: opts.OlderThan.Milliseconds(), SpareExpiring: opts.SpareExpiring}
 	for _, lag := range status.Groups {
 		if lag.Events == status.Events {
 			return 0, nil // this group has handled none
 		}
 		trim.Groups = append(trim.Groups, []byte(lag.Group))
 	}
-	sum, err := o.changeParts(ctx, func(parts op.OutboxParts) op.Routed {
+	sum, err := o.changeParts(ctx, func(parts outboxop.OutboxParts) op.Routed {
 		trim.OutboxParts = parts
 		return trim
 	})
@@ -49,18 +50,18 @@ func (o Outbox) Forget(ctx context.Context, group string) (existed bool, err err
 func (o Outbox) Drop(ctx context.Context) (existed bool, err error) { return o.drop(ctx, "") }
 
 func (o Outbox) drop(ctx context.Context, group string) (existed bool, err error) {
-	sum, err := o.changeParts(ctx, func(parts op.OutboxParts) op.Routed {
-		return op.DropOutbox{OutboxParts: parts, Group: []byte(group)}
+	sum, err := o.changeParts(ctx, func(parts outboxop.OutboxParts) op.Routed {
+		return outboxop.DropOutbox{OutboxParts: parts, Group: []byte(group)}
 	})
 	return sum.Found, err
 }
 
 // changeParts applies an operation to all slots, and adds up Number and Found.
-func (o Outbox) changeParts(ctx context.Context, change func(op.OutboxParts) op.Routed) (sum op.Result, err error) {
+func (o Outbox) changeParts(ctx context.Context, change func(outboxop.OutboxParts) op.Routed) (sum op.Result, err error) {
 	stalled := 0
 	for first := uint16(0); first < op.Slots; {
 		last := min(o.client.caller.Map().Run(first), first+op.MaxKeys-1)
-		res, err := o.client.doInGroup(ctx, change(op.OutboxParts{Outbox: []byte(o.name), First: first, Last: last}), Local)
+		res, err := o.client.doInGroup(ctx, change(outboxop.OutboxParts{Outbox: []byte(o.name), First: first, Last: last}), Local)
 		if err != nil && !errors.Is(err, errDivided) {
 			return sum, err
 		}

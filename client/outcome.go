@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/sealed"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -82,7 +83,7 @@ type Resolution struct {
 func (c *Client) Resolve(ctx context.Context, t Ticket) (Resolution, error) {
 	o, res := c.caller.Resolve(ctx, caller.Ticket(t), c.options(Local))
 	c.aside.Sent(o)
-	if fenced, ok := o.(op.Fenced); ok {
+	if fenced, ok := o.(txnop.Fenced); ok {
 		o = fenced.Op
 	}
 	switch {

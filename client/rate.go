@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 )
 
 // Rate is how much a rate limit allows: Units in each Per, and at most Burst at once. Burst 0 is as many as Units. A
@@ -16,14 +17,14 @@ type Rate struct {
 	Burst int64
 }
 
-func (r Rate) take(name string, n int64) (op.Take, error) {
+func (r Rate) take(name string, n int64) (lockop.Take, error) {
 	if r.Units < 1 || r.Per <= 0 {
-		return op.Take{}, op.Invalid("rate", "is %d in %v; both must be more than 0", r.Units, r.Per)
+		return lockop.Take{}, op.Invalid("rate", "is %d in %v; both must be more than 0", r.Units, r.Per)
 	}
 	if r.Units > r.Per.Microseconds() {
-		return op.Take{}, op.Invalid("rate", "is %d in %v; the limit is one per microsecond", r.Units, r.Per)
+		return lockop.Take{}, op.Invalid("rate", "is %d in %v; the limit is one per microsecond", r.Units, r.Per)
 	}
-	return op.Take{Name: []byte(name), Units: n, Interval: (r.Per.Microseconds() + r.Units - 1) / r.Units, Burst: cmp.Or(r.Burst, r.Units)}, nil
+	return lockop.Take{Name: []byte(name), Units: n, Interval: (r.Per.Microseconds() + r.Units - 1) / r.Units, Burst: cmp.Or(r.Burst, r.Units)}, nil
 }
 
 // Taken is the answer of a rate limit.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -48,7 +49,7 @@ func (r *recorder) client(t *testing.T, cfg Config) *Client {
 func (r *recorder) Do(ctx context.Context, req *op.Request) (op.Result, error) {
 	switch req.Op.Code() {
 	case op.CodeHello:
-		return op.Result{Detail: op.EncodeDetail(op.Greeting{Cluster: r.cluster.Cluster, Node: "n1", Epoch: r.cluster.Epoch})}, nil
+		return op.Result{Detail: op.EncodeDetail(clusterop.Greeting{Cluster: r.cluster.Cluster, Node: "n1", Epoch: r.cluster.Epoch})}, nil
 	case op.CodeMap:
 		return op.Result{Detail: op.EncodeDetail(r.cluster)}, nil
 	case op.CodeOpenSession:

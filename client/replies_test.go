@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -302,7 +303,7 @@ func TestEndedSessionsLeaveNothingBehind(t *testing.T) {
 	t.Parallel()
 	nodes, c := startLocal(t, server.LocalConfig{Groups: 2})
 	sessions := func() (n int64) {
-		for _, replica := range must[[]op.NodeStatus](t)(direct.Of(c).Status(t.Context()))[0].Replicas {
+		for _, replica := range must[[]clusterop.NodeStatus](t)(direct.Of(c).Status(t.Context()))[0].Replicas {
 			n += replica.Sessions
 		}
 		return n

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // Reservation holds a seat, or units of a stock, for a limited time. It expires unless it is confirmed. It is a lock
@@ -38,9 +39,9 @@ func (c *Client) ReserveAll(ctx context.Context, names []string, hold time.Durat
 // Confirm makes reservations permanent, and applies the effects in the same transaction. If one of them has ended, the
 // error is ErrFenced. A second Confirm applies the effects again.
 func (c *Client) Confirm(ctx context.Context, all []Reservation, effects ...Op) error {
-	var txn op.Txn
+	var txn txnop.Txn
 	for _, r := range all {
-		txn.Then = append(txn.Then, op.Held{Name: []byte(r.Name), Token: r.Token}, op.Renew{Name: []byte(r.Name), Token: r.Token, TTL: op.Forever})
+		txn.Then = append(txn.Then, lockop.Held{Name: []byte(r.Name), Token: r.Token}, lockop.Renew{Name: []byte(r.Name), Token: r.Token, TTL: lockop.Forever})
 	}
 	done, err := operations("effects", effects)
 	if err != nil {

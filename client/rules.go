@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/census"
@@ -20,15 +21,15 @@ func (c *Client) Rules(ctx context.Context) ([]rule.Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	res, err := c.do(ctx, op.Status{All: true}, Local)
+	res, err := c.do(ctx, clusterop.Status{All: true}, Local)
 	if err != nil {
 		return nil, err
 	}
-	var nodes []op.NodeStatus
+	var nodes []clusterop.NodeStatus
 	if err := op.DecodeDetail(res.Detail, &nodes); err != nil {
 		return nil, fmt.Errorf("the status of the nodes cannot be read: %w", err)
 	}
-	return op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes), census.Check(m, nodes)
+	return clusterop.RuleStatuses(m.Rules, m.Settings.Policy(), nodes), census.Check(m, nodes)
 }
 
 // SetRule adds or replaces the rule for a prefix. r is the whole rule: it gets no option of a shorter prefix. It also applies to existing keys. If these exceed the quota, SetRule refuses,
@@ -43,7 +44,7 @@ func (c *Client) SetRule(ctx context.Context, r rule.Rule, force bool) error {
 			return err
 		}
 	}
-	return c.change(ctx, op.SetRule{Rule: r})
+	return c.change(ctx, clusterop.SetRule{Rule: r})
 }
 
 // RemoveRule removes the rule for a prefix, and reports whether there was one. Its keys pass to the rule with the next shorter
@@ -58,7 +59,7 @@ func (c *Client) RemoveRule(ctx context.Context, prefix string, force bool) (exi
 			return true, err
 		}
 	}
-	return existed, c.change(ctx, op.SetRule{Rule: rule.Rule{Prefix: prefix}, Remove: true})
+	return existed, c.change(ctx, clusterop.SetRule{Rule: rule.Rule{Prefix: prefix}, Remove: true})
 }
 
 // checkQuota refuses a map in which the rule that covers a prefix would be over its quota.

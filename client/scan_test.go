@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -29,7 +30,7 @@ func fill(t *testing.T, c *client.Client, prefix string, n int) []string {
 }
 
 // sameEverywhere reports whether all replicas of each group have applied the same entries.
-func sameEverywhere(nodes []op.NodeStatus) bool {
+func sameEverywhere(nodes []clusterop.NodeStatus) bool {
 	applied := map[uint64]uint64{}
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
@@ -51,7 +52,7 @@ func TestScanFindsAllKeysWhileLeadersMove(t *testing.T) {
 			c := connectTo(t, nodes, client.Config{})
 			want := fill(t, c, "user/", 500)
 			fill(t, c, "other/", 50)
-			for !sameEverywhere(must[[]op.NodeStatus](t)(direct.Of(c).Status(t.Context()))) { // any replica may answer at level local
+			for !sameEverywhere(must[[]clusterop.NodeStatus](t)(direct.Of(c).Status(t.Context()))) { // any replica may answer at level local
 			}
 			var found []string
 			for e, err := range c.Scan(t.Context(), "user/", client.At(level), client.WithValues()) {

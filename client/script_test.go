@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport"
 )
@@ -41,7 +42,7 @@ func startScript(t testing.TB, answer func(req op.Request, reply op.Replier)) *c
 func (s script) Serve(req op.Request, reply op.Replier) {
 	switch req.Op.Code() {
 	case op.CodeHello:
-		reply.Reply(op.Result{Detail: op.EncodeDetail(op.Greeting{Cluster: "c", Node: "n1", Epoch: 1})})
+		reply.Reply(op.Result{Detail: op.EncodeDetail(clusterop.Greeting{Cluster: "c", Node: "n1", Epoch: 1})})
 	case op.CodeMap:
 		m, err := placement.New("c", []placement.Node{{ID: "n1", Native: s.address, Incarnation: "1"}}, 1, 1, placement.Settings{})
 		if err != nil {

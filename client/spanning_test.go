@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -104,12 +105,12 @@ func TestSessionSeesItsTransactionsOverGroups(t *testing.T) {
 func TestTransactionsThatNobodyDecidesAreAborted(t *testing.T) {
 	t.Parallel()
 	nodes, c := startLocal(t, server.LocalConfig{})
-	var first op.Txn
+	var first txnop.Txn
 	var home uint16
 	nodes.Intercept(func(_ string, req op.Request) *proxy.Fault {
-		if o, ok := req.Op.(op.Txn); ok && first.ID == nil {
-			first = op.Txn{ID: bytes.Clone(o.ID)}
-			home = testhash.Hash().Home(o)
+		if o, ok := req.Op.(txnop.Txn); ok && first.ID == nil {
+			first = txnop.Txn{ID: bytes.Clone(o.ID)}
+			home = txnop.Home(testhash.Hash(), o)
 			return &proxy.Fault{Err: op.UnknownOutcome("the coordinator died")}
 		}
 		return nil
@@ -131,7 +132,7 @@ func TestRefusedTransactionsOverGroupsGetANewID(t *testing.T) {
 	nodes, c := startLocal(t, server.LocalConfig{})
 	ids := make(chan string, 100)
 	nodes.Intercept(func(_ string, req op.Request) *proxy.Fault {
-		if o, ok := req.Op.(op.Txn); ok {
+		if o, ok := req.Op.(txnop.Txn); ok {
 			if ids <- string(o.ID); len(ids) < 4 {
 				return &proxy.Fault{Err: op.Locked([]byte("a"))}
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -22,7 +22,7 @@ func TestTransactionsSurviveSplits(t *testing.T) {
 	t.Parallel()
 	const groups = 4
 	c := connectTo(t, server.NewLocal(t, server.LocalConfig{Slots: testhash.Hash().String(), Groups: 2}), client.Config{})
-	if err := direct.Of(c).Change(t.Context(), op.SetGroups{Number: groups}); err != nil {
+	if err := direct.Of(c).Change(t.Context(), clusterop.SetGroups{Number: groups}); err != nil {
 		t.Fatal(err)
 	}
 	var all sync.WaitGroup
@@ -57,7 +57,7 @@ func TestAnIdleClientReadsAfterASplit(t *testing.T) {
 	t.Parallel()
 	cluster := server.NewLocal(t, server.LocalConfig{Slots: testhash.Hash().String(), Groups: 1})
 	idle, operator := connectTo(t, cluster, client.Config{}), connectTo(t, cluster, client.Config{})
-	if err := direct.Of(operator).Change(t.Context(), op.SetGroups{Number: 2}); err != nil {
+	if err := direct.Of(operator).Change(t.Context(), clusterop.SetGroups{Number: 2}); err != nil {
 		t.Fatal(err)
 	}
 	waitUntil(t, func() bool {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -25,7 +25,7 @@ func TestReadsOfAPinnedKeyGoToAllNodes(t *testing.T) {
 			asked[r.Node]++
 		}
 	}})
-	if err := direct.Of(writer).Change(t.Context(), op.Pin{Key: []byte("hot")}); err != nil {
+	if err := direct.Of(writer).Change(t.Context(), clusterop.Pin{Key: []byte("hot")}); err != nil {
 		t.Fatal(err)
 	}
 	written := 0

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/internal/op/sealed"
 )
 
@@ -53,7 +54,7 @@ func (o Outbox) Take(ctx context.Context, group string, limit int, wait, lease t
 	ends := time.Now().Add(wait)
 	for {
 		left := max(time.Until(ends), 0)
-		parts, err := o.nextEvents(ctx, op.ReadEvents{Group: []byte(group), Limit: limit, Wait: min(left.Milliseconds(), op.MaxWait)})
+		parts, err := o.nextEvents(ctx, outboxop.ReadEvents{Group: []byte(group), Limit: limit, Wait: min(left.Milliseconds(), op.MaxWait)})
 		if errors.Is(err, errDivided) || errors.Is(err, errOvertaken) {
 			continue
 		}
@@ -72,7 +73,7 @@ var errOvertaken = errors.New("another consumer was faster")
 
 // nextEvents returns a page of the first group of replicas that has events. It asks all of them for a head only, since it would drop their
 // other answers. So it waits without memory, and reads one page at a time.
-func (o Outbox) nextEvents(ctx context.Context, ask op.ReadEvents) ([]op.EventPart, error) {
+func (o Outbox) nextEvents(ctx context.Context, ask outboxop.ReadEvents) ([]outboxop.EventPart, error) {
 	probe := ask
 	probe.Limit = 1
 	if compat.At(o.client.caller.Map().FeatureLevel).Heads {
@@ -94,13 +95,13 @@ func (o Outbox) nextEvents(ctx context.Context, ask op.ReadEvents) ([]op.EventPa
 
 // eventsOfRun is the answer of one run of slots.
 type eventsOfRun struct {
-	ask   op.ReadEvents
-	parts []op.EventPart
+	ask   outboxop.ReadEvents
+	parts []outboxop.EventPart
 	err   error
 }
 
 // firstEvents asks all groups of replicas at once, and returns what the first one has.
-func (o Outbox) firstEvents(ctx context.Context, ask op.ReadEvents) (found eventsOfRun) {
+func (o Outbox) firstEvents(ctx context.Context, ask outboxop.ReadEvents) (found eventsOfRun) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan eventsOfRun)
@@ -128,7 +129,7 @@ func (o Outbox) firstEvents(ctx context.Context, ask op.ReadEvents) (found event
 	return found
 }
 
-func (o Outbox) takeBatch(ctx context.Context, group string, read []op.EventPart, lease time.Duration) (b EventBatch, err error) {
+func (o Outbox) takeBatch(ctx context.Context, group string, read []outboxop.EventPart, lease time.Duration) (b EventBatch, err error) {
 	if len(read) == 0 {
 		return b, nil
 	}

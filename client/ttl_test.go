@@ -10,6 +10,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // ttlCalls are the ways to give a key a time to live.
@@ -51,7 +53,7 @@ func ttlOf(o op.Op) int64 {
 		return o.TTL
 	case op.Add:
 		return o.TTL
-	case op.Txn:
+	case txnop.Txn:
 		return ttlOf(o.Then[0])
 	}
 	return -1
@@ -66,7 +68,7 @@ func TestTimesToLiveAreRoundedUpToMilliseconds(t *testing.T) {
 		s.answer = func(_ context.Context, _ string, req *op.Request) (op.Result, error) {
 			sent = req.Op
 			res := op.Result{Found: true, Items: []op.Item{{}}}
-			if txn, ok := req.Op.(op.Txn); ok {
+			if txn, ok := req.Op.(txnop.Txn); ok {
 				res = op.Result{Results: make([]op.Result, len(txn.Then))}
 			}
 			return res, nil
@@ -132,12 +134,12 @@ func TestLeasesAreRoundedUpToMilliseconds(t *testing.T) {
 		} {
 			sent = nil
 			_, err := c.Acquire(t.Context(), "l", LockTTL(d))
-			if o, ok := sent.(op.Acquire); o.TTL != want || ok != (want > 0) || ok != (err == nil) {
+			if o, ok := sent.(lockop.Acquire); o.TTL != want || ok != (want > 0) || ok != (err == nil) {
 				t.Errorf("a lock for %v: sent %+v, %v; want %d ms", d, sent, err, want)
 			}
 			sent = nil
 			err = c.Renew(t.Context(), "l", 1, d)
-			if o, ok := sent.(op.Renew); o.TTL != want || ok != (want > 0) || ok != (err == nil) {
+			if o, ok := sent.(lockop.Renew); o.TTL != want || ok != (want > 0) || ok != (err == nil) {
 				t.Errorf("a renewal for %v: sent %+v, %v; want %d ms", d, sent, err, want)
 			}
 		}

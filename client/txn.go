@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -70,8 +71,8 @@ func (c *Client) Txn(ctx context.Context, t Txn) (TxnResult, error) {
 	return newTxnResult(res), nil
 }
 
-func (t Txn) op() (op.Txn, error) {
-	var o op.Txn
+func (t Txn) op() (txnop.Txn, error) {
+	var o txnop.Txn
 	for i, c := range t.If {
 		if c.err != nil {
 			return o, within(fmt.Sprintf("if[%d]", i), c.err)

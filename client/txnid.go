@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterid"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -52,7 +53,7 @@ func (o TxnOutcome) String() string { return op.Outcome(o).String() }
 // after an [UnknownOutcomeError]. Its answers are linearizable: a committed transaction
 // is seen by all later linearizable reads.
 func (c *Client) GetTxn(ctx context.Context, id TxnID) (TxnOutcome, error) {
-	res, err := c.do(ctx, op.GetTxn{ID: id.id[:], Home: id.home}, Linearizable)
+	res, err := c.do(ctx, txnop.GetTxn{ID: id.id[:], Home: id.home}, Linearizable)
 	return TxnOutcome(res.Number), err
 }
 
@@ -60,7 +61,7 @@ func (c *Client) GetTxn(ctx context.Context, id TxnID) (TxnOutcome, error) {
 func (t Ticket) Txn() (id TxnID, ok bool) {
 	o, ok := caller.Ticket(t).Spanning()
 	if ok {
-		id.home = clusterid.Hash(t.Cluster).Home(o)
+		id.home = txnop.Home(clusterid.Hash(t.Cluster), o)
 		copy(id.id[:], o.ID)
 	}
 	return id, ok

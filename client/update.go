@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 const (
@@ -95,7 +96,7 @@ func present(items []op.Item) map[string]Value {
 
 // commit writes the pairs if no key has changed since it was read.
 func (c *Client) commit(ctx context.Context, read []op.Item, pairs []Pair, opts writeOptions) ([]Result, error) {
-	var o op.Txn
+	var o txnop.Txn
 	for _, it := range read {
 		o.Compares = append(o.Compares, op.Compare{Key: it.Key, Cond: unchanged(it.Version)})
 	}

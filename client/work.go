@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // Work is a request that must be handled once. The cluster keeps an idempotency record for it. Make it with
@@ -74,7 +76,7 @@ func (c *Client) Claim(ctx context.Context, name string, request []byte, keep ti
 		return nil, err
 	}
 	begun := op.Set{Key: []byte(w.key), Value: w.record(workBegun, nil), TTL: ms, Protect: true}
-	res, err := c.do(ctx, op.Txn{
+	res, err := c.do(ctx, txnop.Txn{
 		Compares: []op.Compare{{Key: begun.Key, Cond: op.Cond{Kind: op.CondAbsent}}},
 		Then:     []op.Op{begun, ask}, Else: []op.Op{op.GetRange{Key: []byte(w.key), End: recordStart - 1}},
 	}, Local)
@@ -203,7 +205,7 @@ func (w *Work) finish(ctx context.Context, record op.Op, effects []Op) error {
 		return err
 	}
 	name := []byte(w.key)
-	txn := op.Txn{Then: append([]op.Op{op.Held{Name: name, Token: w.Token}, record, op.Release{Name: name, Token: w.Token}}, done...)}
+	txn := txnop.Txn{Then: append([]op.Op{lockop.Held{Name: name, Token: w.Token}, record, lockop.Release{Name: name, Token: w.Token}}, done...)}
 	return w.client.change(ctx, txn)
 }
 

@@ -10,7 +10,7 @@ import (
 
 const (
 	maxUsers = 10_000
-	// maxUserBytes keeps the users within a backup's op.MaxConfig. It applies beyond access.MaxAccounts, where earlier releases ended.
+	// maxUserBytes keeps the users within a backup's clusterop.MaxConfig. It applies beyond access.MaxAccounts, where earlier releases ended.
 	maxUserBytes = 6 << 20
 )
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 func TestTheLimitsOfUsers(t *testing.T) {
@@ -23,7 +24,7 @@ func TestTheLimitsOfUsers(t *testing.T) {
 			})
 		}
 		m, _, err := Map{FeatureLevel: tt.level}.WithPrivate(Private{Users: users[1:]}, 0)
-		if size := len(op.EncodeDetail(m.Configuration())); err != nil || size > op.MaxConfig {
+		if size := len(op.EncodeDetail(m.Configuration())); err != nil || size > clusterop.MaxConfig {
 			t.Fatalf("%+v: %v, with %d bytes in a backup", tt, err, size)
 		}
 		if _, err := m.WithUser(users[1], true); err != nil {

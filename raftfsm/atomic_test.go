@@ -10,6 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -62,7 +64,7 @@ func TestAllOrNothing(t *testing.T) {
 			f := Limited(limit)
 			Do(t, f, 0, Set("a", "41"), Set("b", long), Set("c", long), op.Set{Key: key("d"), Value: []byte(long), TTL: 50})
 			before := f.State().Records().Versions()
-			res := Do(t, f, tc.time, op.Txn{Then: tc.then})[0]
+			res := Do(t, f, tc.time, txnop.Txn{Then: tc.then})[0]
 			if tc.refused == nil && res.Err != nil || tc.refused != nil && !errors.Is(res.Err, tc.refused) {
 				t.Errorf("%+v, want the error %v", res, tc.refused)
 			}
@@ -89,7 +91,7 @@ func TestTransactionsInAGroupOverItsLimit(t *testing.T) {
 	t.Parallel()
 	f := Limited(1000)
 	protected := op.Set{Key: []byte("a"), Value: make([]byte, 500), Protect: true}
-	Do(t, f, 0, protected, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 100})})
+	Do(t, f, 0, protected, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 100})})
 	for _, tc := range []struct {
 		part    op.Op
 		refused bool
@@ -99,7 +101,7 @@ func TestTransactionsInAGroupOverItsLimit(t *testing.T) {
 		{protected, true},
 		{op.Delete{Key: []byte("a")}, false},
 	} {
-		res := Do(t, f, 0, op.Txn{Then: []op.Op{tc.part}})[0]
+		res := Do(t, f, 0, txnop.Txn{Then: []op.Op{tc.part}})[0]
 		if refused := errors.Is(res.Err, op.ErrOutOfMemory); refused != tc.refused || !refused && res.Err != nil {
 			t.Errorf("%s: %+v, want refused: %v", tc.part.Code(), res, tc.refused)
 		}
@@ -114,7 +116,7 @@ func TestAnAnswerTooLargeChangesNothing(t *testing.T) {
 	half := bytes.Repeat([]byte{'v'}, op.MaxPayload/2+1)
 	Do(t, f, 0, op.Set{Key: []byte("a"), Value: half})
 	read := op.Get{Key: []byte("a")}
-	for _, txn := range []op.Txn{
+	for _, txn := range []txnop.Txn{
 		{Then: []op.Op{Set("new", ""), read, read}},
 		{Then: []op.Op{read, read, Set("new", "")}},
 	} {
@@ -125,7 +127,7 @@ func TestAnAnswerTooLargeChangesNothing(t *testing.T) {
 			t.Errorf("keys %q, want a alone", got)
 		}
 	}
-	if res := Do(t, f, 0, op.Txn{Then: []op.Op{read, Set("new", "")}})[0]; res.Err != nil || len(res.Results) != 2 {
+	if res := Do(t, f, 0, txnop.Txn{Then: []op.Op{read, Set("new", "")}})[0]; res.Err != nil || len(res.Results) != 2 {
 		t.Errorf("one that fits: %v", res.Err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -23,7 +24,7 @@ func BenchmarkApplyBatches(b *testing.B) {
 			var fs [3]*raftfsm.FSM
 			for i := range fs {
 				fs[i] = benchFSM(b, 1)
-				Do(b, fs[i], start, op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30}})
+				Do(b, fs[i], start, groupop.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30}})
 				for range bc.sessions {
 					Open(b, fs[i], start)
 				}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -31,7 +32,7 @@ func benchFSM(b *testing.B, spare int64) *raftfsm.FSM {
 		Do(b, f, 1, ops...)
 	}
 	each := f.Stats().Bytes / benchKeys
-	Do(b, f, 1, op.Configure{Settings: CurrentSettings(each * (benchKeys + spare))})
+	Do(b, f, 1, groupop.Configure{Settings: CurrentSettings(each * (benchKeys + spare))})
 	return f
 }
 
@@ -70,7 +71,7 @@ func BenchmarkApplyInSessions(b *testing.B) {
 	for _, bc := range []struct{ sessions, underWay uint64 }{{1, 64}, {1, 4000}, {64, 1}, {op.MaxSessions, 1}} {
 		b.Run(fmt.Sprintf("sessions=%d/under-way=%d", bc.sessions, bc.underWay), func(b *testing.B) {
 			f := benchFSM(b, 1)
-			Do(b, f, 1, op.Configure{Settings: CurrentSettings(1 << 30)})
+			Do(b, f, 1, groupop.Configure{Settings: CurrentSettings(1 << 30)})
 			for range bc.sessions {
 				Open(b, f, 1)
 			}

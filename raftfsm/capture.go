@@ -3,7 +3,7 @@ package raftfsm
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm/internal/ownership"
 	"github.com/ringraft/ringraft/raftfsm/internal/snapshot"
 	"github.com/ringraft/ringraft/raftfsm/internal/state"
@@ -88,7 +88,7 @@ type Reset struct {
 
 // FirstIndex returns the index that the empty state has in the next log. Earlier logs have had less than an entry per µs, and have jumped
 // ahead at most once for each epoch.
-func (r Reset) FirstIndex() uint64 { return op.FloorAbove(0, r.Time+r.LogOffset) + r.Epoch*ahead }
+func (r Reset) FirstIndex() uint64 { return groupop.FloorAbove(0, r.Time+r.LogOffset) + r.Epoch*ahead }
 
 // ResetState returns the empty state of a group that has some slots. The machine must be new.
 func (f *FSM) ResetState(r Reset, owns func(slot uint16) bool) (raft.FSMSnapshot, error) {

@@ -13,6 +13,8 @@ import (
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/data/tree"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
@@ -141,10 +143,10 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 						delete(all, k)
 					}
 				}
-				step(op.Sweep{Limit: rapid.IntRange(0, 3).Draw(t, "limit")})
+				step(groupop.Sweep{Limit: rapid.IntRange(0, 3).Draw(t, "limit")})
 			},
 			"dense pages": func(*rapid.T) {
-				step(op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: 1, Corrected: true, DensePages: true}})
+				step(groupop.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: 1, Corrected: true, DensePages: true}})
 			},
 			"restore": func(t *rapid.T) {
 				digest := f.State().Digest()
@@ -171,7 +173,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 				if late { // it may end while it is locked, but shall live on
 					ops = append(ops, op.Expire{Key: o.Key})
 				}
-				res := step(op.Prepare{Attempt: a, Ops: ops})
+				res := step(txnop.Prepare{Attempt: a, Ops: ops})
 				if first.Err != nil || second.Err != nil {
 					if res.Err == nil {
 						t.Fatalf("prepared what fails: %+v", res)
@@ -185,10 +187,10 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 				wantAnswer(t, again, res.Results[1], second)
 				if late {
 					now += 600
-					step(op.Sweep{Limit: 8})
+					step(groupop.Sweep{Limit: 8})
 				}
 				commit := rapid.Bool().Draw(t, "commit")
-				step(op.Finish{Attempt: a, OnSlot: op.XXHash.SlotOf(o.Key), Commit: commit})
+				step(txnop.Finish{Attempt: a, OnSlot: op.XXHash.SlotOf(o.Key), Commit: commit})
 				if commit {
 					if late {
 						c.deadline = 0
@@ -211,7 +213,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 				delete(all, k)
 			}
 		}
-		for step(op.Sweep{Limit: 100}).Number > 0 {
+		for step(groupop.Sweep{Limit: 100}).Number > 0 {
 		}
 		want := 0
 		for _, c := range all {
@@ -298,15 +300,15 @@ func TestALockedCollectionLosesNoPages(t *testing.T) {
 		}
 		Do(t, f, 1, hset, op.Expire{Key: key, TTL: 100})
 		hset.Args = [][]byte{[]byte("one more"), nil}
-		prepare := op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{hset, op.Expire{Key: key}}}
+		prepare := txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{hset, op.Expire{Key: key}}}
 		if res := Do(t, f, 2, prepare)[0]; res.Err != nil {
 			t.Fatal(res.Err)
 		}
 		if swept {
-			Do(t, f, 500, op.Sweep{Limit: 100}, op.Sweep{Limit: 100})
+			Do(t, f, 500, groupop.Sweep{Limit: 100}, groupop.Sweep{Limit: 100})
 		}
-		Do(t, f, 501, op.Finish{Attempt: prepare.Attempt, OnSlot: op.XXHash.SlotOf(key), Commit: true})
-		Do(t, f, 5000, op.Sweep{Limit: 100})
+		Do(t, f, 501, txnop.Finish{Attempt: prepare.Attempt, OnSlot: op.XXHash.SlotOf(key), Commit: true})
+		Do(t, f, 5000, groupop.Sweep{Limit: 100})
 		res := Read(f, op.Elements{Key: key, Name: []byte("hkeys")}, 5000, nil)
 		if a, err := res.Elements(); err != nil || len(a.List) != 101 {
 			t.Errorf("swept %v: %d fields, %v; want 101", swept, len(a.List), err)
@@ -358,13 +360,13 @@ func TestAnAnswerThatIsTooLargeTakesNothing(t *testing.T) {
 	digest := recordsSum(f)
 	pop := op.Element{Key: []byte("l"), Name: []byte("lpop"), Args: [][]byte{[]byte("17")}}
 	half := op.Element{Key: pop.Key, Name: pop.Name, Args: [][]byte{[]byte("9")}}
-	for _, o := range []op.Write{pop, op.Txn{Then: []op.Op{half, half}}} {
+	for _, o := range []op.Write{pop, txnop.Txn{Then: []op.Op{half, half}}} {
 		if res := Do(t, f, 1, o)[0]; res.Err == nil || recordsSum(f) != digest {
 			t.Errorf("%s: error %v, and the state has changed: %v", o.Code(), res.Err, recordsSum(f) != digest)
 		}
 	}
 	read := op.Elements{Key: pop.Key, Name: []byte("lrange"), Args: [][]byte{[]byte("0"), []byte("8")}}
-	if res := Do(t, f, 1, op.Series{Ops: []op.Op{read, read}})[0]; len(res.Results) != 1 {
+	if res := Do(t, f, 1, txnop.Series{Ops: []op.Op{read, read}})[0]; len(res.Results) != 1 {
 		t.Errorf("a series goes on after an answer of 9 MiB: %d results", len(res.Results))
 	}
 	pop.Args = [][]byte{[]byte("16")}
@@ -387,7 +389,7 @@ func TestSearchesCopyNothing(t *testing.T) {
 	for range op.MaxTxnOps / 2 {
 		searches = append(searches, remove, find)
 	}
-	for _, o := range []op.Write{op.Series{Ops: searches}, op.Txn{Then: searches}} {
+	for _, o := range []op.Write{txnop.Series{Ops: searches}, txnop.Txn{Then: searches}} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		if res := Do(t, f, 1, o)[0]; res.Err != nil || len(res.Results) != len(searches) {

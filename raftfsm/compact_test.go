@@ -10,6 +10,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -31,18 +33,18 @@ func TestCompactCollectionsChangeNoAnswer(t *testing.T) {
 			if i == upgradeAt {
 				settings := WithCompact(true)
 				settings.Epoch++
-				Do(t, compact, now, op.Configure{Settings: settings})
+				Do(t, compact, now, groupop.Configure{Settings: settings})
 			}
 			if i%1700 == 0 {
 				compact = Restored(t, Persist(t, TakeSnapshot(t, compact)))
 			}
 			o, _ := op.OnElements(e.Key, string(e.Name), e.Args, e.Seed)
-			write := op.Write(op.Series{Ops: []op.Op{o}})
+			write := op.Write(txnop.Series{Ops: []op.Op{o}})
 			switch n := random.IntN(200); {
 			case n == 0:
-				write = op.Series{Ops: []op.Op{op.Delete{Key: e.Key}}}
+				write = txnop.Series{Ops: []op.Op{op.Delete{Key: e.Key}}}
 			case n < 40:
-				write = op.Txn{Then: []op.Op{o}}
+				write = txnop.Txn{Then: []op.Op{o}}
 			}
 			answer := func(f *raftfsm.FSM) []byte {
 				res := Do(t, f, now, write)[0].Results[0]
@@ -110,7 +112,7 @@ func TestInlineCollectionsKeepTheirBytes(t *testing.T) {
 		if random.IntN(300) == 0 {
 			o = op.Delete{Key: e.Key}
 		}
-		res := Do(t, f, now+1, op.Series{Ops: []op.Op{o}})[0]
+		res := Do(t, f, now+1, txnop.Series{Ops: []op.Op{o}})[0]
 		fmt.Fprint(sum, res.AppendTo(nil), f.Mark().Digest)
 	}
 	if got, want := sum.Sum64(), uint64(0x43686f382f79f5d9); got != want {

@@ -9,13 +9,16 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // readInLog does a command that reads as a part of an entry.
 func readInLog(t Failer, f *raftfsm.FSM, key, name string, args ...string) op.Result {
-	return Do(t, f, 1, op.Series{Ops: []op.Op{op.Elements(Element(key, name, args...))}})[0].Results[0]
+	return Do(t, f, 1, txnop.Series{Ops: []op.Op{op.Elements(Element(key, name, args...))}})[0].Results[0]
 }
 
 // onlyIfCorrected wants something to hold with the setting Corrected, and not without it: old logs must do what they did.
@@ -44,7 +47,7 @@ func TestALockBringsNoExpiredCollectionBack(t *testing.T) {
 	onlyIfCorrected(t, 1<<30, func(f *raftfsm.FSM) bool {
 		attempt := AttemptOf(1, 1)
 		Do(t, f, 1, Element("k", "hset f v"), op.Expire{Key: []byte("k"), TTL: 10})
-		Do(t, f, 20, op.Prepare{Attempt: attempt, Ops: []op.Op{Element("k", "hset g w")}}, op.Sweep{Limit: 8}, op.Finish{Attempt: attempt})
+		Do(t, f, 20, txnop.Prepare{Attempt: attempt, Ops: []op.Op{Element("k", "hset g w")}}, groupop.Sweep{Limit: 8}, txnop.Finish{Attempt: attempt})
 		return !Read(f, op.Stat{Key: []byte("k")}, 20, nil).Found
 	})
 }
@@ -52,8 +55,8 @@ func TestALockBringsNoExpiredCollectionBack(t *testing.T) {
 func TestCollectionsWithTheSameSeedShareNoPages(t *testing.T) {
 	t.Parallel()
 	push := func(key string) op.Element { return Element(key, "rpush", slices.Repeat([]string{key}, 1000)...) }
-	prepare := func(id byte, ops ...op.Op) op.Write { return op.Prepare{Attempt: AttemptOf(id, 1), Ops: ops} }
-	finish := func(id byte) op.Write { return op.Finish{Attempt: AttemptOf(id, 1), Commit: true} }
+	prepare := func(id byte, ops ...op.Op) op.Write { return txnop.Prepare{Attempt: AttemptOf(id, 1), Ops: ops} }
+	finish := func(id byte) op.Write { return txnop.Finish{Attempt: AttemptOf(id, 1), Commit: true} }
 	a, b := push("{k}a"), push("{k}b")
 	for _, ops := range [][]op.Write{
 		{prepare(1, a, b), finish(1)},
@@ -107,14 +110,14 @@ func TestAForgedSketchCountsTheSameOnAllProcessors(t *testing.T) {
 // TestReplicasAgreeAfterARestore, also if they have the group's own records in another order in memory.
 func TestReplicasAgreeAfterARestore(t *testing.T) {
 	t.Parallel()
-	f, hold := Configured(t, 1<<30, true), op.Hold{TTL: 1000}
-	Do(t, f, 1, hold, op.Lead{}, hold)
+	f, hold := Configured(t, 1<<30, true), txnop.Hold{TTL: 1000}
+	Do(t, f, 1, hold, lockop.Lead{}, hold)
 	snap := TakeSnapshot(t, f)
 	Do(t, f, 1, hold) // while the snapshot is being written
 	other := Restored(t, Persist(t, snap))
 	Do(t, other, 1, hold)
 	for _, replica := range []*raftfsm.FSM{f, other} {
-		Do(t, replica, 1, op.Suspend{Restore: 7}, op.EndRestore{Restore: 7, Done: true})
+		Do(t, replica, 1, groupop.Suspend{Restore: 7}, groupop.EndRestore{Restore: 7, Done: true})
 	}
 	if f.Mark() != other.Mark() {
 		t.Errorf("one replica has %+v, the other %+v", f.Mark(), other.Mark())

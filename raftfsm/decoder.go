@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
@@ -31,7 +32,7 @@ func (d *decoder) read(l *raft.Log, applied uint64) (op.Entry, error) {
 func (d *decoder) decode(data []byte) (op.Entry, error) {
 	d.commands = reuse.Empty(d.commands)
 	d.sets = reuse.Empty(d.sets)
-	entry, err := op.DecodeEntry(data)
+	entry, err := opcodec.DecodeEntry(data)
 	if err != nil {
 		return op.Entry{}, err
 	}

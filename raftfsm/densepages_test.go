@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -34,14 +36,14 @@ func TestDensePagesChangeNoAnswer(t *testing.T) {
 			if i == upgradeAt {
 				settings := withDensePages(true)
 				settings.Epoch++
-				Do(t, dense, now, op.Configure{Settings: settings})
+				Do(t, dense, now, groupop.Configure{Settings: settings})
 			}
 			if i%1500 == 0 {
 				dense = Restored(t, Persist(t, TakeSnapshot(t, dense)))
 			}
 			o, _ := op.OnElements(e.Key, string(e.Name), e.Args, e.Seed)
 			answer := func(f *raftfsm.FSM) []byte {
-				res := Do(t, f, now, op.Series{Ops: []op.Op{o}})[0].Results[0]
+				res := Do(t, f, now, txnop.Series{Ops: []op.Op{o}})[0].Results[0]
 				res.Version = 0 // each stored page takes one
 				return res.AppendTo(nil)
 			}

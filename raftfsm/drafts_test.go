@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -26,7 +28,7 @@ func TestADraftEvictsOnlyWhenItIsCommitted(t *testing.T) {
 	if res := Do(t, f, 2, commit)[0]; res.Err != nil || res.Unmet {
 		t.Fatalf("the commit: %+v", res)
 	}
-	Do(t, f, 1_000_000, op.Sweep{Limit: 1000})
+	Do(t, f, 1_000_000, groupop.Sweep{Limit: 1000})
 	if s := f.Stats(); s.Evicted == 0 || s.Bytes > limit || f.State().Meter().Usage().Staged != 0 || !bytes.Equal(Get(f, "k", 2).Value, value) {
 		t.Errorf("after the commit: %+v, %d pending bytes, and a value of %d", s, f.State().Meter().Usage().Staged, len(Get(f, "k", 2).Value))
 	}
@@ -74,14 +76,14 @@ func TestAPreparedDraftOutlastsItsDeadline(t *testing.T) {
 			value := Ones(200_000)
 			commit := Draft(t, f, TxnDeadline-100, "k", value)
 			attempt := AttemptOf(1, 1)
-			if res := Do(t, f, TxnDeadline-100, op.Prepare{Attempt: attempt, Compares: commit.Compares, Ops: commit.Then})[0]; res.Err != nil || res.Unmet {
+			if res := Do(t, f, TxnDeadline-100, txnop.Prepare{Attempt: attempt, Compares: commit.Compares, Ops: commit.Then})[0]; res.Err != nil || res.Unmet {
 				t.Fatalf("prepare: %+v", res)
 			}
 			now := int64(TxnDeadline + 100_000)
 			if swept {
-				Do(t, f, now, op.Sweep{Limit: 1000})
+				Do(t, f, now, groupop.Sweep{Limit: 1000})
 			}
-			Do(t, f, now+5000, op.Finish{Attempt: attempt, Commit: true, Forget: true}, op.Sweep{Limit: 1000})
+			Do(t, f, now+5000, txnop.Finish{Attempt: attempt, Commit: true, Forget: true}, groupop.Sweep{Limit: 1000})
 			if got := Get(f, "k", now).Value; !bytes.Equal(got, value) {
 				t.Errorf("the value has %d bytes, and %d are set", len(got), bytes.Count(got, Ones(1)))
 			}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/lru"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -23,7 +24,7 @@ func TestAnEditThatDoesNotFitChangesNothing(t *testing.T) {
 		"bytes behind the end":  {Key: key, Base: base, Length: 5, Extents: []op.Extent{{At: 4, Bytes: []byte("xx")}}},
 		"bytes before the head": {Key: key, Base: base, Length: 5, Extents: []op.Extent{{At: -1, Bytes: []byte("x")}}},
 	} {
-		for _, write := range []op.Write{o, op.Txn{Then: []op.Op{Set("other", "v"), o}}} {
+		for _, write := range []op.Write{o, txnop.Txn{Then: []op.Op{Set("other", "v"), o}}} {
 			if res := Do(t, f, 1, write)[0]; !res.Err.Is(op.ErrRefused) || f.Mark().Digest != before {
 				t.Errorf("%s in %s: %v; the state has changed: %v", name, write.Code(), res.Err, f.Mark().Digest != before)
 			}

@@ -13,6 +13,9 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -87,7 +90,7 @@ func TestEventsRebuildTheState(t *testing.T) {
 			"sweep": func(t *rapid.T) {
 				now += 40
 				for _, f := range replicas {
-					Do(t, f, now, op.Sweep{Limit: 2})
+					Do(t, f, now, groupop.Sweep{Limit: 2})
 				}
 			},
 			"read": func(t *rapid.T) {
@@ -188,7 +191,7 @@ func wakeByChange(t *testing.T) {
 		"key": op.Follow{OnSlot: op.XXHash.SlotOf([]byte("k")), Key: []byte("k"), From: now(), Limit: 1}, "other key": op.Follow{OnSlot: op.XXHash.SlotOf([]byte("x")), Key: []byte("x"), From: now(), Limit: 1},
 		"prefix": op.Follow{Key: []byte("k"), Prefix: true, From: now(), Limit: 1}, "other prefix": op.Follow{Key: []byte("kk"), Prefix: true, From: now(), Limit: 1},
 		"long prefix": op.Follow{Key: []byte(long), Prefix: true, From: now(), Limit: 1},
-		"second":      op.Place{Name: LockName, Token: second}, "third": op.Place{Name: LockName, Token: third}, "observer": op.Holder{Name: LockName, Known: first},
+		"second":      lockop.Place{Name: LockName, Token: second}, "third": lockop.Place{Name: LockName, Token: third}, "observer": lockop.Holder{Name: LockName, Known: first},
 	} {
 		_, _, cancel, ready := f.Await(o, 1, func() { woken <- name })
 		if ready {
@@ -209,9 +212,9 @@ func wakeByChange(t *testing.T) {
 	}
 	Do(t, f, 2, Set("k", "2"))
 	want("key", "prefix")
-	Do(t, f, 2, op.Release{Name: LockName, Token: first})
+	Do(t, f, 2, lockop.Release{Name: LockName, Token: first})
 	want("observer", "second")
-	Do(t, f, 2, op.Release{Name: LockName, Token: second})
+	Do(t, f, 2, lockop.Release{Name: LockName, Token: second})
 	want("third")
 	Do(t, f, 2, Set("kk", "3"))
 	want("other prefix")
@@ -233,13 +236,13 @@ func TestEachRemovalIsOneEvent(t *testing.T) {
 	}{
 		"deleted, twice":                   {[]op.Write{brief, op.Delete{Key: []byte("k")}, op.Delete{Key: []byte("k")}}, "set deleted"},
 		"among many":                       {[]op.Write{brief, op.MDelete{Keys: [][]byte{[]byte("k"), []byte("x")}}}, "set deleted"},
-		"in a transaction":                 {[]op.Write{brief, op.Txn{Then: []op.Op{op.Delete{Key: []byte("k")}}}}, "set deleted"},
-		"expired, and then deleted":        {[]op.Write{brief, op.Sweep{Limit: 9}, op.Sweep{Limit: 9}, op.Delete{Key: []byte("k")}}, "set expired"},
+		"in a transaction":                 {[]op.Write{brief, txnop.Txn{Then: []op.Op{op.Delete{Key: []byte("k")}}}}, "set deleted"},
+		"expired, and then deleted":        {[]op.Write{brief, groupop.Sweep{Limit: 9}, groupop.Sweep{Limit: 9}, op.Delete{Key: []byte("k")}}, "set expired"},
 		"expired unseen, and there again":  {[]op.Write{brief, large("x"), Set("k", "2")}, "set expired set"},
-		"overwritten just before its end":  {[]op.Write{brief, Set("k", "2"), op.Sweep{Limit: 9}}, "set set"},
+		"overwritten just before its end":  {[]op.Write{brief, Set("k", "2"), groupop.Sweep{Limit: 9}}, "set set"},
 		"with an empty value":              {[]op.Write{brief, Set("k", "")}, "set set"},
-		"evicted":                          {[]op.Write{Set("k", "1"), large("a"), large("b"), large("c"), large("d"), op.Sweep{Limit: 9}}, "set evicted"},
-		"without a ttl after it had one":   {[]op.Write{brief, op.Expire{Key: []byte("k")}, op.Sweep{Limit: 9}}, "set ttl"},
+		"evicted":                          {[]op.Write{Set("k", "1"), large("a"), large("b"), large("c"), large("d"), groupop.Sweep{Limit: 9}}, "set evicted"},
+		"without a ttl after it had one":   {[]op.Write{brief, op.Expire{Key: []byte("k")}, groupop.Sweep{Limit: 9}}, "set ttl"},
 		"expired, though it was evictable": {[]op.Write{brief, Set("x", ""), large("a"), large("b"), large("c"), large("d")}, "set expired"},
 	} {
 		f := Limited(3500)

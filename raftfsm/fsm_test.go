@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -145,7 +146,7 @@ func TestSettings(t *testing.T) {
 		t.Errorf("limit %d of a new group, want %d", got, int64(op.DefaultMaxBytes))
 	}
 	want := op.GroupSettings{MaxBytes: 5 << 20}
-	Do(t, f, 0, op.Configure{Settings: want})
+	Do(t, f, 0, groupop.Configure{Settings: want})
 	if got := f.Stats().Settings; got != want {
 		t.Errorf("settings %+v, want %+v", got, want)
 	}
@@ -169,7 +170,7 @@ func TestDigestTellsStatesApart(t *testing.T) {
 		{"a deadline", [][]byte{EntryOf(0, nil, op.Set{Key: []byte("a"), Value: []byte("1"), TTL: 9})}},
 		{"protection", [][]byte{EntryOf(0, nil, protected)}},
 		{"a time", [][]byte{EntryOf(1, nil, Set("a", "1"))}},
-		{"a limit", [][]byte{EntryOf(0, nil, Set("a", "1"), op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 1 << 30})})}},
+		{"a limit", [][]byte{EntryOf(0, nil, Set("a", "1"), groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 1 << 30})})}},
 		{"a removed record", [][]byte{EntryOf(0, nil, Set("a", "1"), op.Delete{Key: []byte("a")})}},
 		{"two records", [][]byte{EntryOf(0, nil, Set("a", "1"), Set("b", "1"))}},
 		{"in another order", [][]byte{EntryOf(0, nil, Set("b", "1"), Set("a", "1"))}},

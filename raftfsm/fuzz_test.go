@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/snapfile"
 )
@@ -13,22 +15,22 @@ import (
 func FuzzApply(f *testing.F) {
 	f.Add(EntryOf(7, nil))
 	f.Add(EntryOf(-7, [][]byte{[]byte("{s}a"), nil}, Set("", ""), op.Delete{}, op.Expire{Key: []byte("p"), TTL: -1}))
-	f.Add(EntryOf(1<<62, nil, op.Set{Key: []byte("a"), TTL: 1 << 62}, op.Sweep{Limit: -1}, op.Add{Key: []byte("n"), Delta: 2}))
-	f.Add(EntryOf(7, nil, op.Configure{Settings: op.GroupSettings{MaxBytes: -1}}, Set("a", "1")))
-	f.Add(EntryOf(2000, nil, op.MSet{Pairs: []op.Pair{{Key: []byte("a"), Value: []byte("1")}}}, op.MDelete{Keys: [][]byte{[]byte("a")}}, op.Sweep{Limit: 9}))
+	f.Add(EntryOf(1<<62, nil, op.Set{Key: []byte("a"), TTL: 1 << 62}, groupop.Sweep{Limit: -1}, op.Add{Key: []byte("n"), Delta: 2}))
+	f.Add(EntryOf(7, nil, groupop.Configure{Settings: op.GroupSettings{MaxBytes: -1}}, Set("a", "1")))
+	f.Add(EntryOf(2000, nil, op.MSet{Pairs: []op.Pair{{Key: []byte("a"), Value: []byte("1")}}}, op.MDelete{Keys: [][]byte{[]byte("a")}}, groupop.Sweep{Limit: 9}))
 	f.Add([]byte{0x94, 2, 7, 0x90, 0x91, 0x94, 0, 0, 0, 0x91, 127})
 	f.Add(EntryOfCommands(2000, nil,
 		op.Command{Session: 1, Sequence: 4, Op: Set("a", "1")}, // answered before
-		op.Command{Session: 1, Sequence: 9, Acknowledged: 5, Op: op.Txn{Then: []op.Op{Set("a", "1"), op.Add{Key: []byte("b"), Delta: 1}}}},
+		op.Command{Session: 1, Sequence: 9, Acknowledged: 5, Op: txnop.Txn{Then: []op.Op{Set("a", "1"), op.Add{Key: []byte("b"), Delta: 1}}}},
 		op.Command{Session: 2, Sequence: 1 << 63, Acknowledged: 1<<64 - 1, Op: op.MDelete{Keys: [][]byte{[]byte("a")}}},
 		op.Command{Session: 3, Sequence: 1, Op: Set("a", "1")}, op.Command{Session: 5, Op: Set("a", "1")}, op.Command{Op: op.OpenSession{TTL: 1 << 62}}))
-	f.Add(EntryOfCommands(1<<63-1, nil, op.Command{Op: op.OpenSession{TTL: op.MinSessionTTL}}, op.Command{Session: 5, Sequence: 1, Op: op.Sweep{Limit: 9}}))
+	f.Add(EntryOfCommands(1<<63-1, nil, op.Command{Op: op.OpenSession{TTL: op.MinSessionTTL}}, op.Command{Session: 5, Sequence: 1, Op: groupop.Sweep{Limit: 9}}))
 	f.Add(EntryOfCommands(9, nil, op.Command{Op: op.OpenSession{TTL: op.MinSessionTTL}}, op.Command{Session: 1, Sequence: 1, Op: op.CloseSession{Session: 1}}, op.Command{Op: op.CloseSession{Session: 1}}))
 	a := op.Attempt{ID: []byte("0123456789abcdef"), Number: 7, Home: 3, Deadline: 3000}
 	f.Add(EntryOf(2000, nil,
-		op.Prepare{Attempt: a, Compares: []op.Compare{{Key: []byte("a"), Cond: op.Cond{Kind: op.CondPresent}}}, Ops: []op.Op{Set("b", "1"), op.Delete{Key: []byte("c")}}},
-		Set("b", "2"), op.Finish{Attempt: a, Commit: true}, op.Decide{Attempt: a, Commit: true, Ops: []op.Op{Set("b", "3")}, Participants: []uint16{4}},
-		op.Decide{Attempt: a}, op.Forget{Attempt: a}, op.Decide{}, op.Prepare{Attempt: a}, op.Finish{}, op.Forget{}))
+		txnop.Prepare{Attempt: a, Compares: []op.Compare{{Key: []byte("a"), Cond: op.Cond{Kind: op.CondPresent}}}, Ops: []op.Op{Set("b", "1"), op.Delete{Key: []byte("c")}}},
+		Set("b", "2"), txnop.Finish{Attempt: a, Commit: true}, txnop.Decide{Attempt: a, Commit: true, Ops: []op.Op{Set("b", "3")}, Participants: []uint16{4}},
+		txnop.Decide{Attempt: a}, txnop.Forget{Attempt: a}, txnop.Decide{}, txnop.Prepare{Attempt: a}, txnop.Finish{}, txnop.Forget{}))
 	start := SmallSnapshot(f)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		a, b := Restored(t, start), Restored(t, start)

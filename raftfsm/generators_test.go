@@ -8,6 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -139,9 +141,9 @@ func anyTextCommand() *rapid.Generator[op.Element] {
 	})
 }
 
-func anyTxn() *rapid.Generator[op.Txn] {
-	return rapid.Custom(func(t *rapid.T) op.Txn {
-		var o op.Txn
+func anyTxn() *rapid.Generator[txnop.Txn] {
+	return rapid.Custom(func(t *rapid.T) txnop.Txn {
+		var o txnop.Txn
 		keys := rapid.SliceOfNDistinct(anyKey(), 0, 2, func(k []byte) string { return string(k) })
 		for _, key := range keys.Draw(t, "compared") {
 			cond := anyCond().Draw(t, "cond")
@@ -192,7 +194,7 @@ func anyWrite() *rapid.Generator[op.Write] {
 				Owner: rapid.SampledFrom([]uint64{0, op.OwnerNode, 7, 7, 8}).Draw(t, "owner"),
 			}
 		case 16:
-			return op.Configure{Settings: Current(op.GroupSettings{
+			return groupop.Configure{Settings: Current(op.GroupSettings{
 				MaxBytes: rapid.Int64Range(600, 5000).Draw(t, "limit"), Epoch: rapid.Uint64Range(0, 3).Draw(t, "epoch"),
 				Eviction: rapid.SampledFrom([]op.Eviction{op.EvictLRU, op.EvictS3FIFO}).Draw(t, "eviction"),
 			})}
@@ -201,7 +203,7 @@ func anyWrite() *rapid.Generator[op.Write] {
 		case 18, 19:
 			return anyTextCommand().Draw(t, "command")
 		case 20, 21:
-			return op.Series{Ops: rapid.SliceOfN(anyPart(), 1, 8).Draw(t, "operations")}
+			return txnop.Series{Ops: rapid.SliceOfN(anyPart(), 1, 8).Draw(t, "operations")}
 		default:
 			return anyTxn().Draw(t, "txn")
 		}
@@ -222,7 +224,7 @@ func anyCommand(opened uint64) *rapid.Generator[op.Command] {
 	return rapid.Custom(func(t *rapid.T) op.Command {
 		c := op.Command{Op: anyWrite().Draw(t, "write")}
 		switch c.Op.(type) {
-		case op.OpenSession, op.Configure:
+		case op.OpenSession, groupop.Configure:
 			return c
 		}
 		if rapid.IntRange(0, 15).Draw(t, "closes") == 0 {
@@ -261,7 +263,7 @@ func anyEntry(now int64, opened uint64) *rapid.Generator[entry] {
 		case 0:
 			e.time += rapid.Int64Range(4000, 11_000).Draw(t, "ahead")
 		case 1, 2:
-			sweep := op.Command{Op: op.Sweep{Limit: rapid.IntRange(1, 4).Draw(t, "limit")}}
+			sweep := op.Command{Op: groupop.Sweep{Limit: rapid.IntRange(1, 4).Draw(t, "limit")}}
 			e.commands = append([]op.Command{sweep}, e.commands...)
 		}
 		return e

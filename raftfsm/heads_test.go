@@ -11,6 +11,9 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
@@ -61,8 +64,8 @@ func TestApplyLoadsNoValueThatItDoesNotRead(t *testing.T) {
 		ops := onEachPage(operation)
 		for _, compressed := range []bool{false, true} {
 			for level, writes := range map[uint64][]op.Write{
-				60:            {op.Txn{Compares: compares, Then: ops}},
-				compat.Newest: {op.Prepare{Attempt: AttemptOf(1, 1), Compares: compares, Ops: ops, Lean: true}, op.Finish{Attempt: AttemptOf(1, 1), Commit: true}},
+				60:            {txnop.Txn{Compares: compares, Then: ops}},
+				compat.Newest: {txnop.Prepare{Attempt: AttemptOf(1, 1), Compares: compares, Ops: ops, Lean: true}, txnop.Finish{Attempt: AttemptOf(1, 1), Commit: true}},
 			} {
 				f := withPages(t, level, compressed)
 				entry := EntryOf(2, nil, writes...)
@@ -88,7 +91,7 @@ func TestALeanPartEndsAsAWholeOne(t *testing.T) {
 		"a snapshot": func(f *raftfsm.FSM) *raftfsm.FSM { return Restored(t, Persist(t, TakeSnapshot(t, f))) },
 		"the old deadline": func(f *raftfsm.FSM) *raftfsm.FSM {
 			for now := int64(1000); now < 4000; now += 700 {
-				Do(t, f, now, op.Sweep{Limit: 1 << 20})
+				Do(t, f, now, groupop.Sweep{Limit: 1 << 20})
 			}
 			return f
 		},
@@ -98,12 +101,12 @@ func TestALeanPartEndsAsAWholeOne(t *testing.T) {
 				var got [2]op.Result
 				for i, lean := range []bool{false, true} {
 					f := withPages(t, compat.Newest, compressed)
-					prepare := op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{op.Expire{Key: key, TTL: 60_000}}, Lean: lean}
+					prepare := txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{op.Expire{Key: key, TTL: 60_000}}, Lean: lean}
 					if res := Do(t, f, 2, prepare)[0]; res.Err != nil || lean && f.State().Txns().Bytes() > 1000 {
 						t.Fatalf("%v; the part has %d bytes", res.Err, f.State().Txns().Bytes())
 					}
 					f = meanwhile(f)
-					Do(t, f, 4000, op.Finish{Attempt: prepare.Attempt, Commit: commit})
+					Do(t, f, 4000, txnop.Finish{Attempt: prepare.Attempt, Commit: commit})
 					got[i] = Get(f, string(key), 5000)
 					if f.Mark().Digest != Recount(t, f) {
 						t.Errorf("%s: the digest is not that of the records", name)
@@ -127,13 +130,13 @@ func TestARecordOfALeanPartIsEvictedOnlyIfItCouldBeAfterTheCommit(t *testing.T) 
 		Do(t, f, 1, op.Set{Key: []byte(key), Value: []byte(value), TTL: 1000})
 	}
 	a := AttemptOf(1, 1)
-	Do(t, f, 2, op.Prepare{Attempt: a, Ops: []op.Op{op.Expire{Key: []byte("renewed"), TTL: 9000}, op.Expire{Key: []byte("persisted")}}, Lean: true})
+	Do(t, f, 2, txnop.Prepare{Attempt: a, Ops: []op.Op{op.Expire{Key: []byte("renewed"), TTL: 9000}, op.Expire{Key: []byte("persisted")}}, Lean: true})
 	for i := range 200 {
 		if res := Do(t, f, 3, op.Set{Key: pageKey(i), Value: []byte(value), TTL: 1000})[0]; res.Err != nil {
 			t.Fatal(res.Err)
 		}
 	}
-	if res := Do(t, f, 4, op.Finish{Attempt: a, Commit: true})[0]; res.Err != nil {
+	if res := Do(t, f, 4, txnop.Finish{Attempt: a, Commit: true})[0]; res.Err != nil {
 		t.Fatal(res.Err)
 	}
 	if res := Get(f, "renewed", 4); res.Found {
@@ -153,7 +156,7 @@ func TestAReadLoadsNothingBeforeItHasTheMemory(t *testing.T) {
 		keys = append(keys, pageKey(i))
 	}
 	Do(t, f, 1, Emit("order", long, 60_000))
-	events := op.ReadEvents{Outbox: Orders, Last: op.Slots - 1, Limit: 1}
+	events := outboxop.ReadEvents{Outbox: Orders, Last: op.Slots - 1, Limit: 1}
 	for _, o := range []op.Read{op.Get{Key: []byte("long")}, op.GetRange{Key: []byte("long"), End: -1}, op.MGet{Keys: keys}, events} {
 		reader := new(StingyReader)
 		var res op.Result
@@ -194,7 +197,7 @@ func TestTheReadsOfATransactionShareTheirMemory(t *testing.T) {
 	reads := onEachPage(func(key []byte) op.Op {
 		return op.Elements{Key: key, Name: []byte("hget"), Args: [][]byte{[]byte("key")}}
 	})
-	for _, write := range []op.Write{op.Txn{Then: reads}, op.Prepare{Attempt: AttemptOf(1, 1), Ops: reads}} {
+	for _, write := range []op.Write{txnop.Txn{Then: reads}, txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: reads}} {
 		entry := EntryOf(2, nil, write)
 		var results []op.Result
 		allocated := allocs.By(func() { results = ApplyEntry(t, f, entry) })

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm/internal/ownership"
 )
 
@@ -48,7 +49,7 @@ func (f *FSM) inherit() ([]op.Result, error) {
 	commands := slices.Clone(f.decoder.commands) // f.decoder.commands is reused for those of the parent
 	results := make([]op.Result, len(commands))
 	for i := range commands {
-		o, ok := commands[i].Op.(op.Inherit)
+		o, ok := commands[i].Op.(groupop.Inherit)
 		if !ok || !f.state.Records().Owned().Following() {
 			results[i] = op.Fail(ownership.ErrFollowing)
 			continue
@@ -67,7 +68,7 @@ func (f *FSM) inherit() ([]op.Result, error) {
 	return results, nil
 }
 
-func (f *FSM) inheritOne(o op.Inherit) error {
+func (f *FSM) inheritOne(o groupop.Inherit) error {
 	entry, err := f.decoder.decode(o.Entry)
 	if err != nil {
 		return err

@@ -7,6 +7,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/ownership"
@@ -39,7 +41,7 @@ func TestChildHasWhatItsParentHad(t *testing.T) {
 		if res := Get(next, "a", now); !res.Err.Is(op.ErrUnavailable) {
 			t.Fatalf("a child that is being made answers %+v", res)
 		}
-		give := func(o op.Inherit, want uint64) {
+		give := func(o groupop.Inherit, want uint64) {
 			if res := Do(t, next, now+1_000_000, o)[0]; uint64(res.Number) != want {
 				t.Fatalf("entry %d after %d: the child has %d, want %d", o.Index, o.After, res.Number, want)
 			}
@@ -50,10 +52,10 @@ func TestChildHasWhatItsParentHad(t *testing.T) {
 			}
 		}
 		sameState()
-		last := op.Inherit{After: at, Index: at}
+		last := groupop.Inherit{After: at, Index: at}
 		for range rapid.IntRange(0, 8).Draw(t, "after") {
-			last = op.Inherit{After: at, Index: parent.Applied() + 1, Entry: apply(parent)}
-			give(op.Inherit{After: last.Index, Index: last.Index + 1, Entry: last.Entry}, at) // one is missing
+			last = groupop.Inherit{After: at, Index: parent.Applied() + 1, Entry: apply(parent)}
+			give(groupop.Inherit{After: last.Index, Index: last.Index + 1, Entry: last.Entry}, at) // one is missing
 			give(last, last.Index)
 			give(last, last.Index)
 			Do(t, next, now+2_000_000, Set("a", "not from the parent"))
@@ -66,18 +68,18 @@ func TestChildHasWhatItsParentHad(t *testing.T) {
 		if rapid.IntRange(0, 3).Draw(t, "a transaction is open") == 0 {
 			a := AttemptOf(1, 1)
 			a.Deadline = now + 1000
-			last = op.Inherit{After: at, Index: parent.Applied() + 1, Entry: EntryOf(now, nil, op.Prepare{Attempt: a, Ops: []op.Op{Set("a", "1")}})}
+			last = groupop.Inherit{After: at, Index: parent.Applied() + 1, Entry: EntryOf(now, nil, txnop.Prepare{Attempt: a, Ops: []op.Op{Set("a", "1")}})}
 			ApplyEntry(t, parent, last.Entry)
 			give(last, last.Index)
 			at = last.Index
 		}
-		split := op.Split{Change: change, Child: child, Slots: []op.SlotRun{{First: 0, Last: op.XXHash.SlotOf([]byte("a"))}, {First: 4000, Last: 4095}}}
+		split := groupop.Split{Change: change, Child: child, Slots: []groupop.SlotRun{{First: 0, Last: op.XXHash.SlotOf([]byte("a"))}, {First: 4000, Last: 4095}}}
 		encoded := EntryOf(now, nil, split)
 		locked := parent.State().NumLocked() > 0
 		if res := ApplyEntry(t, parent, encoded)[0]; res.Unmet != locked {
 			t.Fatalf("%+v with %d locked keys", res, parent.State().NumLocked())
 		}
-		Do(t, next, now, op.Inherit{After: at, Index: parent.Applied(), Entry: encoded})
+		Do(t, next, now, groupop.Inherit{After: at, Index: parent.Applied(), Entry: encoded})
 		if locked {
 			sameState()
 			return
@@ -95,8 +97,8 @@ func TestAChildIsAheadOfItsParentAfterALongSplit(t *testing.T) {
 	}
 	child := Restored(t, Persist(t, captured))
 	index := at + 3600*100_000 // an hour of writes, each in an entry of its own
-	split := op.Split{Change: 7, Child: 5, Slots: []op.SlotRun{{First: 0, Last: 99}}}
-	Do(t, child, 1000, op.Inherit{After: at, Index: index, Entry: EntryOf(1000, nil, split)})
+	split := groupop.Split{Change: 7, Child: 5, Slots: []groupop.SlotRun{{First: 0, Last: 99}}}
+	Do(t, child, 1000, groupop.Inherit{After: at, Index: index, Entry: EntryOf(1000, nil, split)})
 	if since := child.Lineage().Since; since != index || child.Applied() <= since {
 		t.Errorf("the child is at %d after a split at %d, want it beyond one at %d", child.Applied(), since, index)
 	}
@@ -127,7 +129,7 @@ func bothServe(t *rapid.T, parent, child *raftfsm.FSM, now int64, moved ownershi
 		t.Fatalf("the parent forgets slots that it may get back")
 	}
 	if rapid.Bool().Draw(t, "given up") {
-		Do(t, parent, now, op.EndSplit{Change: parent.Lineage().Split})
+		Do(t, parent, now, groupop.EndSplit{Change: parent.Lineage().Split})
 		for key, want := range before {
 			if res := Get(parent, key, now); res.Found != want.Found || !bytes.Equal(res.Value, want.Value) || res.Version != want.Version {
 				t.Fatalf("%q is %+v after the split was given up, want %+v", key, res, want)
@@ -135,13 +137,13 @@ func bothServe(t *rapid.T, parent, child *raftfsm.FSM, now int64, moved ownershi
 		}
 		return
 	}
-	Do(t, parent, now, op.EndSplit{Change: parent.Lineage().Split, Gone: true})
+	Do(t, parent, now, groupop.EndSplit{Change: parent.Lineage().Split, Gone: true})
 	for _, f := range []*raftfsm.FSM{parent, child} {
 		for i := 0; f.State().Records().Owned().HasForeign(); i++ {
 			if !f.SweepDue(0) || i > 1000 {
 				t.Fatalf("records of other groups stay")
 			}
-			Do(t, f, now, op.Sweep{Limit: 3})
+			Do(t, f, now, groupop.Sweep{Limit: 3})
 		}
 		for slot := range uint16(op.Slots) {
 			for _, r := range Items(CacheOf(f.State()), slot) {

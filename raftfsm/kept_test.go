@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -41,7 +42,7 @@ func TestOnceIsDoneOnceAndKeepsItsAnswer(t *testing.T) {
 		}
 		after := f.State().Records().Versions()
 		again := Do(t, f, time+999, o)[0]
-		mark, answer, err := op.SplitKept(again.Value)
+		mark, answer, err := txnop.SplitKept(again.Value)
 		if err != nil || !again.Found || !bytes.Equal(mark, o.Mark) {
 			t.Fatalf("again: %+v, %v", again, err)
 		}

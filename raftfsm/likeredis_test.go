@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -21,10 +23,10 @@ func TestEntriesKeepTheirResultsUntilTheSettingLikeRedis(t *testing.T) {
 	}
 	for _, like := range []bool{false, true} {
 		k := fmt.Sprint(like)
-		Do(t, f, 1, op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: f.Stats().Settings.Epoch + 1, Corrected: true, LikeRedis: like}})
+		Do(t, f, 1, groupop.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Epoch: f.Stats().Settings.Epoch + 1, Corrected: true, LikeRedis: like}})
 		const fields = "hset a 1 b 2 c 3 d 4 e 5"
 		Do(t, f, 1, Element(k+"h", fields), Element(k+"s", "sadd 5 3 10 1 7"), Element(k+"z", "zadd 1 a 2 b"), Set(k, "abcd"))
-		Do(t, f, 1, op.Prepare{Attempt: AttemptOf(k[0], 1), Ops: []op.Op{Element(k+"t", fields)}}, op.Finish{Attempt: AttemptOf(k[0], 1), Commit: true})
+		Do(t, f, 1, txnop.Prepare{Attempt: AttemptOf(k[0], 1), Ops: []op.Op{Element(k+"t", fields)}}, txnop.Finish{Attempt: AttemptOf(k[0], 1), Commit: true})
 		for what, holds := range map[string]bool{
 			"order of fields":  list(k+"h", "hvals") == "1 2 3 4 5",
 			"in a transaction": list(k+"t", "hvals") == "1 2 3 4 5",

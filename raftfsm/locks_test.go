@@ -8,16 +8,19 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
-func acquire(units, of int64, wait bool) op.Acquire {
-	return op.Acquire{Name: LockName, Units: units, Of: of, TTL: 1000, Wait: wait}
+func acquire(units, of int64, wait bool) lockop.Acquire {
+	return lockop.Acquire{Name: LockName, Units: units, Of: of, TTL: 1000, Wait: wait}
 }
 
 func places(f *raftfsm.FSM, time int64) []op.Item {
-	return Read(f, op.ShowLock{Name: LockName}, time, nil).Items
+	return Read(f, lockop.ShowLock{Name: LockName}, time, nil).Items
 }
 
 // TestLocksGoByTheBook lets callers ask, renew, give back and die at random. What each is told must be what a list of
@@ -127,7 +130,7 @@ func TestLocksGoByTheBook(t *testing.T) {
 				token := pick()
 				there := alive(token)
 				var res op.Result
-				if written := change(t, op.Renew{Name: LockName, Token: token}, &res); written != there || res.Unmet == there {
+				if written := change(t, lockop.Renew{Name: LockName, Token: token}, &res); written != there || res.Unmet == there {
 					t.Fatalf("renewing %d: %+v; want it there: %v", token, res, there)
 				}
 				if there {
@@ -139,7 +142,7 @@ func TestLocksGoByTheBook(t *testing.T) {
 				token := pick()
 				there := alive(token)
 				var res op.Result
-				written := change(t, op.Release{Name: LockName, Token: token}, &res)
+				written := change(t, lockop.Release{Name: LockName, Token: token}, &res)
 				if res.Found != there {
 					t.Fatalf("releasing %d: %+v; want it there: %v", token, res, there)
 				}
@@ -157,24 +160,24 @@ func TestALeaseThatAnElectionCutsShortLastsALittleLonger(t *testing.T) {
 	t.Parallel()
 	const hour = 3600_000
 	f := NewFSM()
-	abandoned := Do(t, f, 10_000, op.Acquire{Name: []byte("abandoned"), Units: 1, Of: 1, TTL: 1000})[0].Version
+	abandoned := Do(t, f, 10_000, lockop.Acquire{Name: []byte("abandoned"), Units: 1, Of: 1, TTL: 1000})[0].Version
 	held := Do(t, f, 12_000, acquire(1, 1, false))[0].Version
 	renew := func(name string, token uint64, time int64) bool {
-		return !Do(t, f, time, op.Renew{Name: []byte(name), Token: token})[0].Unmet
+		return !Do(t, f, time, lockop.Renew{Name: []byte(name), Token: token})[0].Unmet
 	}
-	Do(t, f, 12_100+hour, op.Lead{})
+	Do(t, f, 12_100+hour, lockop.Lead{})
 	if renew("abandoned", abandoned, 12_101+hour) {
 		t.Error("a lease that had ended before the election is there again")
 	}
 	if !renew("lock", held, 12_100+hour+499) {
 		t.Error("the holder could not renew its lease after the election")
 	}
-	Do(t, f, 12_100+2*hour, op.Lead{})
+	Do(t, f, 12_100+2*hour, lockop.Lead{})
 	if renew("lock", held, 12_100+2*hour+500) {
 		t.Error("a lease lasts for more than half its time after an election")
 	}
 	held = Do(t, f, 12_200+2*hour+1000, acquire(1, 1, false))[0].Version
-	Do(t, f, 12_200+2*hour+2000, op.Lead{})
+	Do(t, f, 12_200+2*hour+2000, lockop.Lead{})
 	if renew("lock", held, 12_200+2*hour+2001) {
 		t.Error("a second election within a minute gives time again")
 	}
@@ -184,7 +187,7 @@ func TestATokenIsAdmittedOnlySoonAfterItsHolderWasSeen(t *testing.T) {
 	t.Parallel()
 	f := NewFSM()
 	write := func(time, since int64, key string) *op.Error {
-		return Do(t, f, time, op.Fenced{Name: LockName, Token: 5, Since: since, Op: Set(key, "")})[0].Err
+		return Do(t, f, time, txnop.Fenced{Name: LockName, Token: 5, Since: since, Op: Set(key, "")})[0].Err
 	}
 	for _, step := range []struct {
 		time, since int64
@@ -212,9 +215,9 @@ func TestLimitsAreExact(t *testing.T) {
 			"time goes on": func(t *rapid.T) { now += rapid.Int64Range(1, 300).Draw(t, "ms") },
 			"take": func(t *rapid.T) {
 				n := rapid.Int64Range(1, burst).Draw(t, "units")
-				res := Do(t, f, now, op.Take{Name: LockName, Units: n, Interval: interval, Burst: burst})[0]
+				res := Do(t, f, now, lockop.Take{Name: LockName, Units: n, Interval: interval, Burst: burst})[0]
 				if res.Unmet {
-					if again := Do(t, f, now+res.TTL, op.Take{Name: LockName, Units: n, Interval: interval, Burst: burst})[0]; again.Unmet {
+					if again := Do(t, f, now+res.TTL, lockop.Take{Name: LockName, Units: n, Interval: interval, Burst: burst})[0]; again.Unmet {
 						t.Fatalf("refused until %d ms later, and then again", res.TTL)
 					}
 					now += res.TTL
@@ -238,10 +241,10 @@ func TestLimitsAreExact(t *testing.T) {
 func TestNoFloodOfRecordsTakesALockAway(t *testing.T) {
 	t.Parallel()
 	f := Limited(4000)
-	take := op.Take{Name: LockName, Units: 1, Interval: 3600_000_000, Burst: 1}
-	newer := op.Fenced{Name: LockName, Token: 9, Since: 1, Op: Set("k", "")}
-	older := op.Fenced{Name: LockName, Token: 8, Since: 1, Op: Set("k", "")}
-	once := op.Once{Key: op.AttachedKey(5, op.AnswerKind, nil), Mark: make([]byte, op.MarkSize), TTL: 1000, Txn: op.Txn{Then: []op.Op{Add("{s}n")}}, Rationed: true}
+	take := lockop.Take{Name: LockName, Units: 1, Interval: 3600_000_000, Burst: 1}
+	newer := txnop.Fenced{Name: LockName, Token: 9, Since: 1, Op: Set("k", "")}
+	older := txnop.Fenced{Name: LockName, Token: 8, Since: 1, Op: Set("k", "")}
+	once := txnop.Once{Key: op.AttachedKey(5, op.AnswerKind, nil), Mark: make([]byte, txnop.MarkSize), TTL: 1000, Txn: txnop.Txn{Then: []op.Op{Add("{s}n")}}, Rationed: true}
 	held := Do(t, f, 1, acquire(1, 1, false), take, newer, once)
 	for i := range 100 {
 		Do(t, f, 2, op.Set{Key: fmt.Append(nil, "flood ", i), Value: make([]byte, 400)})
@@ -264,16 +267,16 @@ func TestLocksWorkWithoutMemory(t *testing.T) {
 	second := Do(t, f, 1, acquire(1, 1, true))[0].Version
 	for i := 0; Do(t, f, 1, op.Set{Key: fmt.Append(nil, i), Protect: true})[0].Err == nil; i++ {
 	}
-	Do(t, f, 2, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 1000})}) // now there is less than nothing
+	Do(t, f, 2, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 1000})}) // now there is less than nothing
 	if res := Do(t, f, 3, acquire(1, 1, true))[0]; !res.Err.Is(op.ErrOutOfMemory) {
 		t.Errorf("a new waiter: %+v; want no room for it", res)
 	}
 	for i, token := range []uint64{first, second} {
-		next := op.Command{Session: session, Sequence: uint64(2*i + 1), Op: op.Renew{Name: LockName, Token: token}}
+		next := op.Command{Session: session, Sequence: uint64(2*i + 1), Op: lockop.Renew{Name: LockName, Token: token}}
 		if res := Run(t, f, 4, next); res.Err != nil || !res.Found {
 			t.Errorf("renewing %d: %+v; want it to hold the lock", token, res)
 		}
-		next.Sequence, next.Op = next.Sequence+1, op.Release{Name: LockName, Token: token}
+		next.Sequence, next.Op = next.Sequence+1, lockop.Release{Name: LockName, Token: token}
 		if res := Run(t, f, 5, next); res.Err != nil || !res.Found {
 			t.Errorf("releasing %d: %+v", token, res)
 		}
@@ -297,7 +300,7 @@ func TestALockHasRoomForSoManyPlaces(t *testing.T) {
 			t.Errorf("place %d: %+v", op.MaxPlaces+i, res)
 		}
 	}
-	if n := Read(f, op.ShowLock{Name: LockName}, 2, nil).Number; n != op.MaxPlaces {
+	if n := Read(f, lockop.ShowLock{Name: LockName}, 2, nil).Number; n != op.MaxPlaces {
 		t.Errorf("the lock has %d places, want %d", n, op.MaxPlaces)
 	}
 }

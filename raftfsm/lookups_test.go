@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
@@ -80,7 +81,7 @@ func TestLookupsOfTheLatestStopAtWhatATransactionMayChange(t *testing.T) {
 	t.Parallel()
 	f := Limited(1 << 20)
 	Do(t, f, 1, Set("locked", "old"), Set("free", "1"), op.Set{Key: []byte("brief"), Value: []byte("b"), TTL: 1000})
-	if res := Do(t, f, 2, op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{Set("locked", "new")}})[0]; res.Err != nil {
+	if res := Do(t, f, 2, txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{Set("locked", "new")}})[0]; res.Err != nil {
 		t.Fatal(res.Err)
 	}
 	const ahead = 5000 // a node's clock, past the deadline

@@ -9,6 +9,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
@@ -41,7 +43,7 @@ func (m *model) values() map[string]string {
 
 func (m *model) checkCounts(t *rapid.T, f *raftfsm.FSM) {
 	m.forgetEnded(f)
-	var want [database.Count]op.KeyCount
+	var want [database.Count]clusterop.KeyCount
 	var deadlines [database.Count]big.Int
 	for key, it := range m.records {
 		db, _ := database.Split([]byte(key))
@@ -51,19 +53,19 @@ func (m *model) checkCounts(t *rapid.T, f *raftfsm.FSM) {
 			deadlines[db].Add(&deadlines[db], big.NewInt(it.Deadline))
 		}
 	}
-	var counts [database.Count]op.KeyCount
+	var counts [database.Count]clusterop.KeyCount
 	for _, count := range f.CountKeys(0, database.Count-1, false) {
 		if mean := new(big.Int).Div(&deadlines[count.DB], big.NewInt(max(count.Expiring, 1))); mean.Int64() != count.MeanDeadline {
 			t.Fatalf("database %d has the mean deadline %d, want %d", count.DB, count.MeanDeadline, mean)
 		}
-		counts[count.DB] = op.KeyCount{Keys: count.Keys, Expiring: count.Expiring}
+		counts[count.DB] = clusterop.KeyCount{Keys: count.Keys, Expiring: count.Expiring}
 	}
 	for db := range want {
 		if counts[db] != want[db] {
 			t.Fatalf("database %d has %v, want %v", db, counts[db], want[db])
 		}
 	}
-	if got := f.Stats(); got.Databases != op.DatabaseCounts(want[:]) || got.Keys != int64(len(m.records)) {
+	if got := f.Stats(); got.Databases != clusterop.DatabaseCounts(want[:]) || got.Keys != int64(len(m.records)) {
 		t.Fatalf("%d keys: %v, want %v", got.Keys, got.Databases, want[:database.LowCount])
 	}
 }
@@ -103,7 +105,9 @@ func TestFlushedKeysAreAbsent(t *testing.T) {
 			"write more": write,
 			"read":       func(t *rapid.T) { m.checkReads(t, p.other, m.time) },
 			"scan":       func(t *rapid.T) { m.checkScan(t, p.other) },
-			"sweep":      func(t *rapid.T) { p.apply(t, EntryOf(0, nil, op.Sweep{Limit: rapid.IntRange(1, 4).Draw(t, "limit")})) },
+			"sweep": func(t *rapid.T) {
+				p.apply(t, EntryOf(0, nil, groupop.Sweep{Limit: rapid.IntRange(1, 4).Draw(t, "limit")}))
+			},
 			"flush": func(t *rapid.T) {
 				databases := rapid.SampledFrom([]uint16{0, 0, 1, 2, 1<<15 | 1, AllDatabases}).Draw(t, "databases")
 				o := FlushOf(databases, rapid.SampledFrom([]int{0, 0, 100}).Draw(t, "limit"))

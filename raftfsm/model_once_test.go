@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/lru"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
@@ -191,10 +192,10 @@ func (m *model) live() (n int) {
 // in place, to take everything back if a part fails.
 func (m *model) run(o op.Op) op.Result {
 	if m.current && !m.together {
-		m.overdraft = op.OverdraftOf(o)
+		m.overdraft = txnop.OverdraftOf(o)
 	}
 	switch o := o.(type) {
-	case op.Txn:
+	case txnop.Txn:
 		return m.txn(o)
 	case op.MSet:
 		return m.mset(o)
@@ -204,7 +205,7 @@ func (m *model) run(o op.Op) op.Result {
 	return o.(op.Read).Read(m)
 }
 
-func (m *model) txn(o op.Txn) op.Result {
+func (m *model) txn(o txnop.Txn) op.Result {
 	var res op.Result
 	branch := o.Then
 	for _, c := range o.Compares {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
@@ -55,7 +57,7 @@ func TestReplicasAgreeUnderRules(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"restore": p.restore,
 			"configure": func(t *rapid.T) {
-				p.apply(t, EntryOf(0, nil, op.Configure{Settings: anyRules(t, 3000, 1, "", "a", "{", "{s")}))
+				p.apply(t, EntryOf(0, nil, groupop.Configure{Settings: anyRules(t, 3000, 1, "", "a", "{", "{s")}))
 			},
 			"apply": func(t *rapid.T) {
 				for range 5 {
@@ -303,14 +305,14 @@ func (m *rulesModel) configure(t *rapid.T) {
 			t.Fatalf("%+v would have %d bytes, want %d", rules[i], got.Number, want)
 		}
 	}
-	m.step(t, op.Configure{Settings: m.settings}, nil)
+	m.step(t, groupop.Configure{Settings: m.settings}, nil)
 }
 
 // transact prepares a push, or commits it.
 func (m *rulesModel) transact(t *rapid.T) {
 	if push := m.prepared; push != nil {
 		m.prepared, m.locked = nil, ""
-		m.step(t, op.Finish{Attempt: AttemptOf(1, m.attempts), Commit: true, Forget: true}, push)
+		m.step(t, txnop.Finish{Attempt: AttemptOf(1, m.attempts), Commit: true, Forget: true}, push)
 		return
 	}
 	push, ok := anyRuledWrite(t).(op.Element)
@@ -319,7 +321,7 @@ func (m *rulesModel) transact(t *rapid.T) {
 	}
 	m.attempts++
 	m.prepared, m.locked = push, string(push.Key)
-	if m.step(t, op.Prepare{Attempt: AttemptOf(1, m.attempts), Ops: []op.Op{push}}, nil).Err != nil {
+	if m.step(t, txnop.Prepare{Attempt: AttemptOf(1, m.attempts), Ops: []op.Op{push}}, nil).Err != nil {
 		m.prepared, m.locked = nil, ""
 	}
 }
@@ -338,7 +340,7 @@ func (m *rulesModel) flush(t *rapid.T) {
 
 // settle sweeps until nothing is due. Then all limits hold, unless nothing can be evicted.
 func (m *rulesModel) settle(t *rapid.T) {
-	for m.step(t, op.Sweep{Limit: 2}, nil).Number > 0 {
+	for m.step(t, groupop.Sweep{Limit: 2}, nil).Number > 0 {
 	}
 	for i := range m.rules {
 		_, used, kept := m.usage(i)
@@ -360,7 +362,7 @@ func TestEvictionsFollowPoliciesAndRules(t *testing.T) {
 			for range 6 {
 				switch o := anyRuledWrite(t); rapid.IntRange(0, 2).Draw(t, "within") {
 				case 0:
-					m.step(t, op.Txn{Then: []op.Op{o}}, o)
+					m.step(t, txnop.Txn{Then: []op.Op{o}}, o)
 				default:
 					m.step(t, o, o)
 				}
@@ -369,7 +371,7 @@ func TestEvictionsFollowPoliciesAndRules(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"write": write, "write more": write, "configure": m.configure, "restore": m.restore, "transact": m.transact, "settle": m.settle,
 			"flush": m.flush,
-			"sweep": func(t *rapid.T) { m.step(t, op.Sweep{Limit: 1}, nil) },
+			"sweep": func(t *rapid.T) { m.step(t, groupop.Sweep{Limit: 1}, nil) },
 		})
 		if m.prepared != nil {
 			m.transact(t)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -18,7 +20,7 @@ import (
 func TestEventsMakeRoomTheOldestFirst(t *testing.T) {
 	t.Parallel()
 	f := NewFSM()
-	Do(t, f, 1, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: op.MinMaxBytes, Epoch: 1})})
+	Do(t, f, 1, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: op.MinMaxBytes, Epoch: 1})})
 	value := bytes.Repeat([]byte("v"), 1000)
 	for i := range 2000 {
 		if res := Do(t, f, 2, Emit("a", fmt.Appendf(nil, "%04d%s", i, value), 60_000))[0]; res.Err != nil {
@@ -50,13 +52,13 @@ func TestAGroupReadsEachEventInOrder(t *testing.T) {
 		}
 		var claims []claim
 		part := op.XXHash.SlotOf([]byte("a"))
-		take := func(r op.EventReader) op.Item {
+		take := func(r outboxop.EventReader) op.Item {
 			r.OnSlot = part
-			return Do(t, f, now, op.TakeEvents{Outbox: Orders, Group: []byte("mail"), Parts: []op.EventReader{r}})[0].Items[0]
+			return Do(t, f, now, outboxop.TakeEvents{Outbox: Orders, Group: []byte("mail"), Parts: []outboxop.EventReader{r}})[0].Items[0]
 		}
-		read := func() []op.EventPart {
-			res, _ := f.ReadInto(nil, op.ReadEvents{Outbox: Orders, Group: []byte("mail"), First: part, Last: part, From: part, Limit: 3}, now, nil)
-			parts, err := op.DecodeEventParts(res.Detail)
+		read := func() []outboxop.EventPart {
+			res, _ := f.ReadInto(nil, outboxop.ReadEvents{Outbox: Orders, Group: []byte("mail"), First: part, Last: part, From: part, Limit: 3}, now, nil)
+			parts, err := outboxop.DecodeEventParts(res.Detail)
 			if err != nil {
 				rt.Fatal(err)
 			}
@@ -77,11 +79,11 @@ func TestAGroupReadsEachEventInOrder(t *testing.T) {
 				if got, want := string(p.Events[0].Body), fmt.Sprint(handled); got != want || p.Missed != 0 {
 					rt.Fatalf("the next event is %s, %d missing; want %s", got, p.Missed, want)
 				}
-				it := take(op.EventReader{Next: p.Next, Lease: lease})
+				it := take(outboxop.EventReader{Next: p.Next, Lease: lease})
 				if !it.Found {
 					rt.Fatal("a free part is refused")
 				}
-				if again := take(op.EventReader{Next: p.Next, Lease: lease}); again.Found {
+				if again := take(outboxop.EventReader{Next: p.Next, Lease: lease}); again.Found {
 					rt.Fatal("two have the part")
 				}
 				claims = append(claims, claim{it.Version, p.Events[0].Number, p.Events[len(p.Events)-1].Number + 1, now + lease})
@@ -93,7 +95,7 @@ func TestAGroupReadsEachEventInOrder(t *testing.T) {
 				i := rapid.IntRange(0, len(claims)-1).Draw(rt, "claim")
 				c, newest := claims[i], i == len(claims)-1
 				claims = append(claims[:i], claims[i+1:]...)
-				it := take(op.EventReader{Token: c.token, Next: c.next, Done: true, Lease: 10})
+				it := take(outboxop.EventReader{Token: c.token, Next: c.next, Done: true, Lease: 10})
 				if newest != (it.Version != 0) {
 					rt.Fatalf("the newest claim: %v; the answer is %+v", newest, it)
 				}
@@ -104,7 +106,7 @@ func TestAGroupReadsEachEventInOrder(t *testing.T) {
 						rt.Fatalf("%d of %d events are handled, and the part is kept: %v", handled, emitted, it.Found)
 					}
 					if it.Found {
-						take(op.EventReader{Token: it.Version})
+						take(outboxop.EventReader{Token: it.Version})
 					}
 				}
 			},
@@ -124,8 +126,8 @@ func TestTheHeadOfAnEventHasNoBody(t *testing.T) {
 	f := LimitedAt(compat.Newest, op.DefaultMaxBytes)
 	Do(t, f, 1, Emit("order", make([]byte, 1<<20), 60_000))
 	Do(t, f, 1, Emit("order", []byte("second"), 60_000))
-	res, _ := f.ReadAt(0, op.ReadEvents{Outbox: Orders, Group: []byte("mail"), Last: op.Slots - 1}, raftfsm.Reading{Clock: 1, Reader: new(StingyReader)})
-	parts, err := op.DecodeEventParts(res.Detail)
+	res, _ := f.ReadAt(0, outboxop.ReadEvents{Outbox: Orders, Group: []byte("mail"), Last: op.Slots - 1}, raftfsm.Reading{Clock: 1, Reader: new(StingyReader)})
+	parts, err := outboxop.DecodeEventParts(res.Detail)
 	if err != nil || len(parts) != 1 || len(parts[0].Events) != 1 || len(res.Detail) > 64 {
 		t.Errorf("got %d parts in %d bytes, with %v and %v; want one short event", len(parts), len(res.Detail), res.Err, err)
 	}

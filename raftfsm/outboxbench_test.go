@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -18,7 +19,7 @@ func BenchmarkEmit(b *testing.B) {
 			entries := make([][]byte, 10_000)
 			for i := range entries {
 				key := fmt.Sprint("order:", i)
-				txn := op.Txn{Compares: []op.Compare{{Key: []byte("{" + key + "}x"), Cond: op.Cond{Kind: op.CondAbsent}}}, Then: []op.Op{op.Set{Key: []byte(key), Value: value}}}
+				txn := txnop.Txn{Compares: []op.Compare{{Key: []byte("{" + key + "}x"), Cond: op.Cond{Kind: op.CondAbsent}}}, Then: []op.Op{op.Set{Key: []byte(key), Value: value}}}
 				if event {
 					txn.Then = append(txn.Then, Emit(key, value[:40], 1<<30))
 				}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
@@ -34,7 +36,7 @@ func isPaged(f *raftfsm.FSM, key string) bool {
 // wantEmpty sweeps, and fails if anything is left.
 func wantEmpty(t *testing.T, f *raftfsm.FSM, now int64) {
 	t.Helper()
-	Do(t, f, now, op.Sweep{Limit: 100_000})
+	Do(t, f, now, groupop.Sweep{Limit: 100_000})
 	if s := f.State(); s.Meter().Usage().Total() != 0 || HasLeftoverCounts(s) {
 		t.Errorf("%d bytes are left: %+v", s.Meter().Usage().Total(), s.Records().Partitions())
 	}
@@ -114,10 +116,10 @@ func TestPagedStringsAnswerAsFlatOnes(t *testing.T) {
 			o := opFor(Get(f, key, now))
 			switch write, writes := o.(op.Write); {
 			case form == 0:
-				results = Do(t, f, now, op.Txn{Then: []op.Op{o, op.Get{Key: []byte(key)}}})
+				results = Do(t, f, now, txnop.Txn{Then: []op.Op{o, op.Get{Key: []byte(key)}}})
 			case form == 1:
 				attempt := AttemptOf(1, uint64(now))
-				results = Do(t, f, now, op.Prepare{Attempt: attempt, Ops: []op.Op{o}}, op.Finish{Attempt: attempt, Commit: true, Forget: true})[:1]
+				results = Do(t, f, now, txnop.Prepare{Attempt: attempt, Ops: []op.Op{o}}, txnop.Finish{Attempt: attempt, Commit: true, Forget: true})[:1]
 			case writes:
 				results = Do(t, f, now, write)
 			default:
@@ -125,7 +127,7 @@ func TestPagedStringsAnswerAsFlatOnes(t *testing.T) {
 			}
 			results = append(results, Get(f, key, now), Read(f, op.MGet{Keys: [][]byte{[]byte(key)}}, now, nil),
 				Read(f, op.Scan{Prefix: []byte(key), Cursor: op.ScanCursor(slot, nil), Last: slot, Limit: 9, Values: now%2 == 0}, now, nil))
-			return append(results, Do(t, f, now, op.Txn{Compares: []op.Compare{{Key: []byte(key), Cond: op.Cond{Kind: op.CondAbsent, Show: true}}}})...)
+			return append(results, Do(t, f, now, txnop.Txn{Compares: []op.Compare{{Key: []byte(key), Cond: op.Cond{Kind: op.CondAbsent, Show: true}}}})...)
 		}
 		got, want := step(paged), step(flat)
 		for i := range got {
@@ -170,10 +172,10 @@ func TestPagedStringsStayWholeInAFullGroup(t *testing.T) {
 		if now%25 == 0 {
 			other = Restored(t, Persist(t, TakeSnapshot(t, f)))
 			settings := WithRules(limit, policy(), rule.Rule{Prefix: "a:", Evict: policy().String(), MaxBytes: random.Int64N(2) << 20}).Settings
-			both(now, op.Configure{Settings: []op.GroupSettings{settings, WithRules(limit, rule.Policy(now/25%2)).Settings}[random.IntN(2)]})
+			both(now, groupop.Configure{Settings: []op.GroupSettings{settings, WithRules(limit, rule.Policy(now/25%2)).Settings}[random.IntN(2)]})
 		}
 		i := random.IntN(keys)
-		both(now, []op.Write{op.Sweep{Limit: 2}, op.Expire{Key: []byte(key(i)), TTL: 1 + random.Int64N(40)}, op.Delete{Key: []byte(key(i + 3))}}[random.IntN(3)])
+		both(now, []op.Write{groupop.Sweep{Limit: 2}, op.Expire{Key: []byte(key(i)), TTL: 1 + random.Int64N(40)}, op.Delete{Key: []byte(key(i + 3))}}[random.IntN(3)])
 		var writes []op.Op
 		for n := range 1 + random.IntN(3) {
 			writes = append(writes, setRange(key(i+n), random.IntN(400_000), bytes.Repeat([]byte{byte(now)}, random.IntN(200_000))))
@@ -189,9 +191,9 @@ func TestPagedStringsStayWholeInAFullGroup(t *testing.T) {
 		case len(writes) == 1:
 			res = both(now, writes[0].(op.Write))[0]
 		case now%2 == 0:
-			res = both(now, op.Txn{Then: writes})[0]
+			res = both(now, txnop.Txn{Then: writes})[0]
 		default:
-			res = both(now, op.Prepare{Attempt: attempt, Ops: writes}, Kilo("other", 0), op.Delete{Key: Kilo("other", 0).Key}, op.Finish{Attempt: attempt, Commit: true, Forget: true})[0]
+			res = both(now, txnop.Prepare{Attempt: attempt, Ops: writes}, Kilo("other", 0), op.Delete{Key: Kilo("other", 0).Key}, txnop.Finish{Attempt: attempt, Commit: true, Forget: true})[0]
 		}
 		if res.Err != nil {
 			refusals++
@@ -265,7 +267,7 @@ func TestAWriteToAPagedStringTouchesFewRecords(t *testing.T) {
 		op.GetRange{Key: key, Start: 1 << 20, End: 1<<20 + 9}, op.Stat{Key: key}, op.Expire{Key: key, TTL: 1000}, op.Delete{Key: key},
 	} {
 		touched.Store(0)
-		if res := Do(t, f, 1, op.Series{Ops: []op.Op{o}})[0].Results[0]; res.Err != nil || touched.Load() > 25 {
+		if res := Do(t, f, 1, txnop.Series{Ops: []op.Op{o}})[0].Results[0]; res.Err != nil || touched.Load() > 25 {
 			t.Errorf("%.80s: %v, %d records; want at most 25", fmt.Sprint(o), res.Err, touched.Load())
 		}
 	}
@@ -306,13 +308,13 @@ func TestALockedPagedStringIsNeitherEvictedNorExpired(t *testing.T) {
 	f, key := WithPagedStrings(1<<20, rule.StringsLRU), []byte("k")
 	Do(t, f, 1, setRange("k", 0, Ones(100_000)), op.Expire{Key: key, TTL: 100})
 	edit := op.Edit{Key: key, Base: Get(f, "k", 1).Version, Length: 100_001, Extents: []op.Extent{{At: 100_000, Bytes: Ones(1)}}}
-	prepare := op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{edit}}
+	prepare := txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{edit}}
 	Do(t, f, 2, prepare)
 	for i := range 3 {
 		Do(t, f, 3, op.Set{Key: fmt.Append(nil, i), Value: Ones(400_000)})
 	}
-	Do(t, f, 500, op.Sweep{Limit: 100})
-	Do(t, f, 501, op.Finish{Attempt: prepare.Attempt, Commit: true}, op.Sweep{Limit: 100})
+	Do(t, f, 500, groupop.Sweep{Limit: 100})
+	Do(t, f, 501, txnop.Finish{Attempt: prepare.Attempt, Commit: true}, groupop.Sweep{Limit: 100})
 	if rec, _ := f.State().Peek(key); rec.Protected || !bytes.Equal(Get(f, "k", 501).Value, Ones(100_001)) {
 		t.Errorf("the string has lost bytes, or has become protected: %v", rec.Protected)
 	}
@@ -322,7 +324,7 @@ func TestABackupOfAPagedString(t *testing.T) {
 	t.Parallel()
 	f, key := WithPagedStrings(1<<20, rule.StringsLRU), []byte("k")
 	Do(t, f, 1, setRange("k", 70_000, Ones(20_000)), op.Expire{Key: key, TTL: 100})
-	var adopt op.Adopt
+	var adopt groupop.Adopt
 	_, err := raftfsm.Read(bytes.NewReader(Persist(t, TakeSnapshot(t, f))), func(slot uint16, records []op.Adopted) error {
 		adopt.OnSlot = slot
 		for _, r := range records {

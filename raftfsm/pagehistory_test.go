@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
@@ -59,7 +60,7 @@ func drawPageWrites(random *rand.Rand) (ops []op.Write) {
 	if random.IntN(150) == 0 {
 		ops = append(ops, op.Delete{Key: draw().Key})
 	}
-	return append(ops, op.Txn{Then: []op.Op{draw(), draw(), draw()}}, op.Set{Key: fmt.Append(nil, random.IntN(200)), Value: make([]byte, 500)})
+	return append(ops, txnop.Txn{Then: []op.Op{draw(), draw(), draw()}}, op.Set{Key: fmt.Append(nil, random.IntN(200)), Value: make([]byte, 500)})
 }
 
 func drawCommand(random *rand.Rand, commands []string) op.Element {

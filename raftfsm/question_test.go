@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -35,7 +36,7 @@ func TestConditionsAskForElements(t *testing.T) {
 		"another type":              {[]op.Compare{ask("h", "llen", "", nil, &four)}, false},
 		"a string":                  {[]op.Compare{ask("text", "llen", "", nil, &four)}, false},
 	} {
-		txn := op.Txn{Compares: test.compares, Then: []op.Op{op.Get{Key: []byte("x")}}}
+		txn := txnop.Txn{Compares: test.compares, Then: []op.Op{op.Get{Key: []byte("x")}}}
 		if res := Do(t, f, 1, txn)[0]; res.Err != nil || res.Unmet == test.met {
 			t.Errorf("%s: unmet %v, error %v", name, res.Unmet, res.Err)
 		}

@@ -13,6 +13,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -275,7 +277,7 @@ func TestQueuesAreThoseOfTheModel(t *testing.T) {
 				next.turns = maps.Clone(q.turns)
 				counts := next.settle(o)
 				ops := []op.Op{QueueCommand("save", collection.SettleArgs(true), o.Append(nil)), QueueCommand("push", collection.PushArgs(0), j.Append(nil))}
-				res := Do(t, f, q.now, op.Prepare{Attempt: a, Ops: ops})[0]
+				res := Do(t, f, q.now, txnop.Prepare{Attempt: a, Ops: ops})[0]
 				if !counts {
 					if res.Err == nil || res.Err.Kind != op.KindFenced {
 						t.Fatalf("prepared what a worker says of a job that it has lost: %+v", res)
@@ -290,7 +292,7 @@ func TestQueuesAreThoseOfTheModel(t *testing.T) {
 				pushed(t, next, answer.List, known, existed)
 				q.now += 70
 				commit := rapid.Bool().Draw(t, "commit")
-				step(op.Finish{Attempt: a, OnSlot: op.XXHash.SlotOf([]byte("q")), Commit: commit})
+				step(txnop.Finish{Attempt: a, OnSlot: op.XXHash.SlotOf([]byte("q")), Commit: commit})
 				if commit {
 					next.now = q.now
 					q = next
@@ -354,7 +356,7 @@ func TestADroppedQueueLeavesNothing(t *testing.T) {
 		t.Fatalf("dropped: %+v", res)
 	}
 	for range 100 {
-		Do(t, f, 1000, op.Sweep{Limit: 10})
+		Do(t, f, 1000, groupop.Sweep{Limit: 10})
 	}
 	if n := AttachedRecords(f.State()); n != 0 {
 		t.Errorf("%d records are left", n)

@@ -7,6 +7,9 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -95,7 +98,7 @@ func (w *logWriter) repeat(n int, write func(i int) op.Op) {
 // configure gives the group 128 slots, so a MiB of quota is worth 32 KiB.
 func (w *logWriter) configure(limit int64, rules ...rule.Rule) {
 	on := compat.At(w.level).Switches()
-	w.entry(op.Configure{Settings: op.GroupSettings{
+	w.entry(groupop.Configure{Settings: op.GroupSettings{
 		MaxBytes: limit, Epoch: uint64(len(w.entries) + 1), Eviction: op.Eviction(w.policy), Rules: op.NewGroupRules(rules, 128),
 		Corrected: on.Corrected, LikeRedis: on.LikeRedis, DensePages: on.DensePages, Routine: on.Routine, Compact: on.Compact,
 		SafeEviction: on.SafeEviction, LongRecords: on.LongRecords, Tenants: on.Tenants, LenientLocks: on.LenientLocks,
@@ -138,7 +141,7 @@ func (w *logWriter) anyWrite() op.Op {
 	case kind == 1:
 		return op.Add{Key: w.key(), Delta: 1, TTL: w.ttl()}
 	case kind == 2:
-		return op.Txn{Then: []op.Op{w.set(), op.Set{Key: numbered("t", w.IntN(20)), Value: make([]byte, 300)}}}
+		return txnop.Txn{Then: []op.Op{w.set(), op.Set{Key: numbered("t", w.IntN(20)), Value: make([]byte, 300)}}}
 	case kind < 5:
 		return op.Expire{Key: w.key(), TTL: w.ttl(), Lock: w.level >= op.ExpireLocks}
 	case kind < 8 && w.level >= op.EarlyLocks:
@@ -160,16 +163,16 @@ func (w *logWriter) mixed(withRules bool) {
 		}
 		w.configure(100_000+w.Int64N(100_000), rules...)
 		attempt := w.attempt(round)
-		w.entry(op.Prepare{Attempt: attempt, Ops: []op.Op{op.Set{Key: []byte("prepared"), Value: make([]byte, 2000)}}})
+		w.entry(txnop.Prepare{Attempt: attempt, Ops: []op.Op{op.Set{Key: []byte("prepared"), Value: make([]byte, 2000)}}})
 		for i := range 50 {
 			w.now += w.Int64N(40)
 			w.touches = [][]byte{w.key(), w.key(), w.key(), w.key()}
 			w.repeat(10, func(int) op.Op { return w.anyWrite() })
 			switch {
 			case i%10 == 9:
-				w.entry(op.Sweep{Limit: 1 + w.IntN(30)})
+				w.entry(groupop.Sweep{Limit: 1 + w.IntN(30)})
 			case i == 25:
-				w.entry(op.Finish{Attempt: attempt, Commit: true})
+				w.entry(txnop.Finish{Attempt: attempt, Commit: true})
 			case i == 30 && round == 4 && w.level >= op.Compact:
 				w.entry(op.Flush{Slots: []uint16{0}, Databases: 1})
 			}
@@ -193,10 +196,10 @@ func (w *logWriter) loweredLimit() {
 	w.repeat(7000, func(i int) op.Op { return op.Set{Key: numbered("k", i), TTL: 1 + w.Int64N(9000)} })
 	w.configure(350_000)
 	w.entry(w.set())
-	w.entry(op.Sweep{Limit: 100})
+	w.entry(groupop.Sweep{Limit: 100})
 	if w.level >= op.Tenants {
-		w.entry(op.Evict{Keep: 1000})
-		w.entry(op.Evict{Keep: 1000, SpareLong: true})
+		w.entry(groupop.Evict{Keep: 1000})
+		w.entry(groupop.Evict{Keep: 1000, SpareLong: true})
 	}
 }
 
@@ -210,14 +213,14 @@ func (w *logWriter) lockedLists() {
 		pushes = append(pushes, push(key, 1))
 	}
 	attempt := w.attempt(1)
-	w.entry(op.Prepare{Attempt: attempt, Ops: pushes})
+	w.entry(txnop.Prepare{Attempt: attempt, Ops: pushes})
 	w.entry(push([]byte("long"), 300), op.Expire{Key: []byte("long"), TTL: 500})
 	for i := range 100 {
 		w.entry(op.Set{Key: numbered("k", i), Value: make([]byte, 5000), TTL: 9000})
 	}
 	w.now += 600
-	w.entry(op.Sweep{Limit: 72})
-	w.entry(op.Finish{Attempt: attempt, Commit: true}, op.Sweep{Limit: 1})
+	w.entry(groupop.Sweep{Limit: 72})
+	w.entry(txnop.Finish{Attempt: attempt, Commit: true}, groupop.Sweep{Limit: 1})
 }
 
 // sessions fills the group with unacknowledged answers, until sessions end early.
@@ -227,7 +230,7 @@ func (w *logWriter) sessions() {
 	w.repeat(1900, func(i int) op.Op { return op.Set{Key: numbered("small", i), TTL: 9000} })
 	w.repeat(60, func(i int) op.Op { return op.OpenSession{TTL: 60_000, Owner: uint64(100 + i)} })
 	for i := range uint64(400) {
-		read := op.Txn{Then: []op.Op{op.Get{Key: []byte("k0")}}}
+		read := txnop.Txn{Then: []op.Op{op.Get{Key: []byte("k0")}}}
 		w.commands(op.Command{Session: 1 + w.Uint64N(60), Sequence: i + 1, Op: read})
 		if i == 200 {
 			w.repeat(20, func(i int) op.Op { return op.Delete{Key: numbered("k", i+1)} })
@@ -237,11 +240,11 @@ func (w *logWriter) sessions() {
 
 func (w *logWriter) eventsAndAnswers() {
 	w.configure(100_000)
-	emit := op.Emit{Key: []byte("a"), Outbox: []byte("orders"), Body: make([]byte, 300), Keep: 60_000}
+	emit := outboxop.Emit{Key: []byte("a"), Outbox: []byte("orders"), Body: make([]byte, 300), Keep: 60_000}
 	w.repeat(400, func(int) op.Op { return emit })
 	w.repeat(600, func(i int) op.Op {
 		answer := op.Set{Key: op.AttachedKey(1, op.AnswerKind, numbered("", i)), Value: make([]byte, 50), TTL: 9000, Rationed: true}
-		return oneOf[op.Op](w, emit, answer, w.set(), op.Txn{Then: []op.Op{w.set(), emit}})
+		return oneOf[op.Op](w, emit, answer, w.set(), txnop.Txn{Then: []op.Op{w.set(), emit}})
 	})
 }
 
@@ -267,7 +270,7 @@ func (w *logWriter) scriptsOverLimit() {
 	w.configure(100_000, rule.Rule{Prefix: "a", MaxBytes: 1 << 20})
 	for _, overdraft := range []op.Overdraft{op.NoOverdraft, op.SmallOverdraft, op.FullOverdraft} {
 		ticket := op.Ticket{Reservation: 1, Overdraft: overdraft}.Compare(0)
-		w.repeat(400, func(int) op.Op { return op.Txn{Compares: []op.Compare{ticket}, Then: []op.Op{w.set()}} })
+		w.repeat(400, func(int) op.Op { return txnop.Txn{Compares: []op.Compare{ticket}, Then: []op.Op{w.set()}} })
 	}
 }
 

@@ -8,6 +8,9 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/prefixlock"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -37,14 +40,14 @@ func beside(subject func(*logWriter) []op.Op) func(*logWriter) {
 func (w *logWriter) disturb(i int) {
 	switch i % 40 {
 	case 9, 29:
-		w.entry(op.Sweep{Limit: 1 + w.IntN(100)})
+		w.entry(groupop.Sweep{Limit: 1 + w.IntN(100)})
 	case 12:
 		w.prepared = w.attempt(i)
-		w.entry(op.Prepare{Attempt: w.prepared, Ops: []op.Op{w.set(), op.Delete{Key: w.key()}}})
+		w.entry(txnop.Prepare{Attempt: w.prepared, Ops: []op.Op{w.set(), op.Delete{Key: w.key()}}})
 	case 15:
 		w.entry(op.Flush{Slots: []uint16{0}, Databases: oneOf[uint16](w, 1, 2, 2, 0xffff), Limit: oneOf(w, 0, 1000)})
 	case 20:
-		w.entry(op.Finish{Attempt: w.prepared, Commit: true})
+		w.entry(txnop.Finish{Attempt: w.prepared, Commit: true})
 	case 35:
 		w.entry(op.NoteFlush{Databases: 1})
 	}
@@ -57,10 +60,10 @@ func (w *logWriter) leases() []op.Op {
 }
 
 func (w *logWriter) prefixLocks() []op.Op {
-	lock := op.LockPrefixes{Slots: []uint16{3}, ID: 1 + w.Uint64N(2), Prefixes: [][]byte{[]byte(oneOf(w, "a1", "c"))}}
+	lock := txnop.LockPrefixes{Slots: []uint16{3}, ID: 1 + w.Uint64N(2), Prefixes: [][]byte{[]byte(oneOf(w, "a1", "c"))}}
 	list := op.Attach{Key: prefixlock.ListKey(lock.Key(), 0), Value: prefixlock.Append(prefixlock.Append(nil, w.key()), w.key())}
-	commit := op.Txn{Then: []op.Op{op.Delete{Key: lock.Key()}, w.set()}}
-	release := op.LockPrefixes{Slots: lock.Slots, ID: lock.ID, Release: true}
+	commit := txnop.Txn{Then: []op.Op{op.Delete{Key: lock.Key()}, w.set()}}
+	release := txnop.LockPrefixes{Slots: lock.Slots, ID: lock.ID, Release: true}
 	return append(w.leases(), lock, list, oneOf[op.Op](w, commit, commit, release, w.set()))
 }
 
@@ -68,8 +71,8 @@ func (w *logWriter) watches() []op.Op {
 	key := w.key()
 	marker := op.Set{Key: op.XXHash.WatchKey(key), TTL: 300, Rationed: true}
 	names := op.XXHash.AttachNames(op.EventNames{Key: key, Names: [][]byte{[]byte("$set")}}, 0)
-	series := op.Series{Ops: []op.Op{op.AttachSeriesNames(0, []byte("$set\ngdel")), op.Set{Key: key}, op.Delete{Key: w.key()}}}
-	return []op.Op{marker, oneOf[op.Op](w, op.XXHash.Transient(key), op.Txn{Then: []op.Op{names, op.Set{Key: key}}}, series, w.set())}
+	series := txnop.Series{Ops: []op.Op{txnop.AttachSeriesNames(0, []byte("$set\ngdel")), op.Set{Key: key}, op.Delete{Key: w.key()}}}
+	return []op.Op{marker, oneOf[op.Op](w, op.XXHash.Transient(key), txnop.Txn{Then: []op.Op{names, op.Set{Key: key}}}, series, w.set())}
 }
 
 func (w *logWriter) mediaTypes() []op.Op {
@@ -97,6 +100,6 @@ func (o recordedOp) AppendTo(b []byte) []byte { return append(b, o.encoded[2:]..
 func (w *logWriter) locksAndDeliveries() []op.Op {
 	list := numbered("list", w.IntN(3))
 	pop := op.Pop{Element: op.Element{Key: list, Name: []byte("lpop")}, Delivery: fmt.Appendf(nil, "%0*d", op.DeliverySize, w.IntN(50))}
-	acquire := op.Acquire{Name: numbered("lock", w.IntN(5)), Units: op.MaxUnits, Of: op.MaxUnits, TTL: 1000, Wait: true}
+	acquire := lockop.Acquire{Name: numbered("lock", w.IntN(5)), Units: op.MaxUnits, Of: op.MaxUnits, TTL: 1000, Wait: true}
 	return []op.Op{push(list, 12), pop, acquire, oneOf[op.Op](w, op.Delete{Key: list}, op.Expire{Key: list, TTL: 20}, w.set(), w.set())}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/raftfsm"
 )
 
@@ -52,7 +53,7 @@ func replay(h history) string {
 }
 
 func read(f *raftfsm.FSM, encoded []byte) (result []byte) {
-	o, err := op.Decode(encoded)
+	o, err := opcodec.Decode(encoded)
 	if err != nil {
 		panic(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -14,7 +15,7 @@ func FuzzReplace(f *testing.F) {
 	add := func(id int) op.Write {
 		return op.Element{Key: key, Name: []byte("xadd"), Args: [][]byte{fmt.Append(nil, id), []byte("f"), make([]byte, 100)}}
 	}
-	settings := op.Configure{Settings: op.GroupSettings{
+	settings := groupop.Configure{Settings: op.GroupSettings{
 		MaxBytes: 1 << 20, Epoch: 1 << 20, Corrected: true, LikeRedis: true, DensePages: true, Routine: true, Compact: true,
 	}}
 	start := SmallSnapshot(f)
@@ -31,7 +32,7 @@ func FuzzReplace(f *testing.F) {
 	f.Fuzz(func(t *testing.T, image []byte) {
 		fsm := Restored(t, start)
 		replace := op.Replace{Key: key, Image: image}
-		entry := EntryOf(2000, nil, settings, add(99), replace, replace, op.Replace{Key: key}, op.Sweep{Limit: 100})
+		entry := EntryOf(2000, nil, settings, add(99), replace, replace, op.Replace{Key: key}, groupop.Sweep{Limit: 100})
 		if err, halted := fsm.Apply(CommandLog(fsm.Applied()+1, entry)).(error); halted {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm/internal/eviction"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/state"
@@ -31,7 +32,7 @@ func TestAllKeysPoliciesAcceptAnyLock(t *testing.T) {
 			}).Draw(t, "write")
 			attempt := AttemptOf(1, step+1)
 			for _, o := range rapid.SampledFrom([][]op.Write{
-				{o}, {op.Txn{Then: []op.Op{o}}}, {op.Prepare{Attempt: attempt, Ops: []op.Op{o}}, op.Finish{Attempt: attempt, Commit: true, Forget: true}},
+				{o}, {txnop.Txn{Then: []op.Op{o}}}, {txnop.Prepare{Attempt: attempt, Ops: []op.Op{o}}, txnop.Finish{Attempt: attempt, Commit: true, Forget: true}},
 			}).Draw(t, "form") {
 				if res := p.apply(t, EntryOf(1, nil, o))[0]; res.Err.Is(op.ErrOutOfMemory) {
 					t.Fatal(res.Err)

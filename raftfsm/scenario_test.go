@@ -17,6 +17,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/scenario"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -139,7 +141,7 @@ func (s *story) eviction() string {
 	}
 	order := "first:"
 	for before := s.keys(f); ; {
-		Do(s.t, f, s.now, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: max(f.Stats().Bytes-1, 1), Epoch: math.MaxUint64})})
+		Do(s.t, f, s.now, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: max(f.Stats().Bytes-1, 1), Epoch: math.MaxUint64})})
 		after := s.keys(f)
 		if len(after) == len(before) {
 			return order + "\nnever: " + strings.Join(after, " ")
@@ -166,26 +168,26 @@ func (s *story) command(text string) (c op.Command) {
 		c.Op, w = s.txn(w, clauses[1:]), nil
 	case "prepare": // NAME; CLAUSE…: the attempt of that name begins
 		part := s.txn(nil, clauses[1:])
-		c.Op = op.Prepare{Attempt: s.attempt(w.Next()), Compares: part.Compares, Ops: part.Then}
+		c.Op = txnop.Prepare{Attempt: s.attempt(w.Next()), Compares: part.Compares, Ops: part.Then}
 	case "commit": // NAME [participant=KEY]; CLAUSE…: the home group decides
-		part, d := s.txn(nil, clauses[1:]), op.Decide{Attempt: s.attempt(w.Next()), Commit: true}
+		part, d := s.txn(nil, clauses[1:]), txnop.Decide{Attempt: s.attempt(w.Next()), Commit: true}
 		if key := w.Option("participant"); key != "" {
 			d.Participants = []uint16{op.XXHash.SlotOf([]byte(key))}
 		}
 		d.Compares, d.Ops = part.Compares, part.Then
 		c.Op = d
 	case "abort":
-		c.Op = op.Decide{Attempt: s.attempt(w.Next())}
+		c.Op = txnop.Decide{Attempt: s.attempt(w.Next())}
 	case "finish": // NAME [commit]
-		c.Op = op.Finish{Attempt: s.attempt(w.Next()), Commit: w.Flag("commit")}
+		c.Op = txnop.Finish{Attempt: s.attempt(w.Next()), Commit: w.Flag("commit")}
 	case "forget":
-		c.Op = op.Forget{Attempt: s.attempt(w.Next())}
+		c.Op = txnop.Forget{Attempt: s.attempt(w.Next())}
 	case "abandon": // whoever has lost the answer to a transaction has it aborted
 		a := s.attempt(w.Next())
-		c.Op = op.AbortTxn{ID: a.ID, Home: a.Home}
+		c.Op = txnop.AbortTxn{ID: a.ID, Home: a.Home}
 	case "outcome":
 		a := s.attempt(w.Next())
-		c.Op = op.GetTxn{ID: a.ID, Home: a.Home}
+		c.Op = txnop.GetTxn{ID: a.ID, Home: a.Home}
 	default:
 		c.Op = s.operation(name, &w)
 	}
@@ -208,7 +210,7 @@ func (s *story) attempt(name string) op.Attempt {
 }
 
 // txn reads clauses: if KEY CONDITION, OPERATION, else OPERATION.
-func (s *story) txn(first scenario.Words, clauses []string) (txn op.Txn) {
+func (s *story) txn(first scenario.Words, clauses []string) (txn txnop.Txn) {
 	all := []scenario.Words{first}
 	for _, clause := range clauses {
 		all = append(all, strings.Fields(clause))
@@ -261,9 +263,9 @@ func (s *story) operation(name string, w *scenario.Words) op.Op {
 	case "expire":
 		return op.Expire{Key: []byte(w.Next()), TTL: ttl, Cond: cond}
 	case "sweep":
-		return op.Sweep{Limit: int(scenario.Int(s.t, w.Next()))}
+		return groupop.Sweep{Limit: int(scenario.Int(s.t, w.Next()))}
 	case "limit":
-		return op.Configure{Settings: Current(op.GroupSettings{MaxBytes: scenario.Int(s.t, w.Next())})}
+		return groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: scenario.Int(s.t, w.Next())})}
 	}
 	s.t.Fatalf("there is no command %q", name)
 	return nil
@@ -320,7 +322,7 @@ func describe(o op.Op, res op.Result) string {
 	}
 	say(res.Unmet, "unmet")
 	switch o := o.(type) {
-	case op.Decide, op.GetTxn, op.AbortTxn:
+	case txnop.Decide, txnop.GetTxn, txnop.AbortTxn:
 		say(true, "%s", op.Outcome(res.Number))
 		say(res.Found, "by another attempt")
 	case op.Get:
@@ -334,9 +336,9 @@ func describe(o op.Op, res op.Result) string {
 		say(!res.Found, "absent")
 	case op.Add:
 		say(true, "is %d", res.Number)
-	case op.Sweep:
+	case groupop.Sweep:
 		say(true, "%d removed", res.Number)
-	case op.Txn:
+	case txnop.Txn:
 		for i, part := range res.Results {
 			branch := o.Then
 			if res.Unmet {
@@ -352,7 +354,7 @@ func describe(o op.Op, res op.Result) string {
 		say(item.Version == 0, "%s: absent", item.Key)
 	}
 	separator := ", "
-	if _, ok := o.(op.Txn); ok {
+	if _, ok := o.(txnop.Txn); ok {
 		separator = "\n"
 	}
 	return cmp.Or(strings.Join(said, separator), "done")

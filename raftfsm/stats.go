@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/raftfsm/internal/keycount"
@@ -16,7 +17,7 @@ type Stats struct {
 	Expiring       int64  // the part of Keys with a time to live
 	Sessions       int64  // with ended ones that were not removed yet
 	Locks          int64  // keys that transactions have locked
-	NamedLocks     int64  // locks of clients, see op.Acquire
+	NamedLocks     int64  // locks of clients, see lockop.Acquire
 	Waits          int64  // reads of this replica that wait for a change, see Await
 	Bytes          int64  // logical bytes of records (see lru.Cost), sessions and transactions
 	ProtectedBytes int64  // the part of Bytes that is never evicted: protected records, sessions, transactions
@@ -26,24 +27,24 @@ type Stats struct {
 	MemoryUsed     int64  // bytes of memory that records use, see lru.Footprint
 	MemoryHeld     int64  // bytes of memory that are reserved for records
 	Settings       op.GroupSettings
-	Databases      op.DatabaseCounts // the parts of Keys and Expiring in the first 16 databases, see [FSM.CountKeys]
+	Databases      clusterop.DatabaseCounts // the parts of Keys and Expiring in the first 16 databases, see [FSM.CountKeys]
 
-	EvictedPersistent uint64 // see op.ReplicaStatus
-	Changes           uint64 // see op.ReplicaStatus
+	EvictedPersistent uint64 // see clusterop.ReplicaStatus
+	Changes           uint64 // see clusterop.ReplicaStatus
 	Migrating         bool   // the same
-	LargestSlot       int64  // see op.ReplicaStatus
+	LargestSlot       int64  // see clusterop.ReplicaStatus
 	Kept              int64  // the same
 	Staged            int64  // the same
 	Lasting           bool   // the same
 	Shedding          bool   // see [FSM.Shedding]
-	Applying          bool   // see op.RuleReport
+	Applying          bool   // see clusterop.RuleReport
 
 	staying keyStats // outside the slots of an open split; zero unless Shedding
 }
 
 type keyStats struct {
-	total op.KeyCount
-	low   op.DatabaseCounts
+	total clusterop.KeyCount
+	low   clusterop.DatabaseCounts
 }
 
 func keyStatsOf(t *records.Table, splitIsDone bool) keyStats {
@@ -123,7 +124,7 @@ func isMigrating(t *records.Table) bool {
 }
 
 // CountKeys counts the keys of the databases from first to last, as Stats does. withoutLeaving is as [Stats.WithoutLeaving].
-func (f *FSM) CountKeys(first, last int, withoutLeaving bool) (counts []op.DatabaseCount) {
+func (f *FSM) CountKeys(first, last int, withoutLeaving bool) (counts []clusterop.DatabaseCount) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	t := f.state.Records()
@@ -136,7 +137,7 @@ func (f *FSM) CountKeys(first, last int, withoutLeaving bool) (counts []op.Datab
 		if n.Expiring > 0 {
 			n.MeanDeadline = timeshift.Add(t.Keys().MeanDeadline(db), f.state.Clock().WallOffset)
 		}
-		counts = append(counts, op.DatabaseCount{DB: db, KeyCount: n})
+		counts = append(counts, clusterop.DatabaseCount{DB: db, KeyCount: n})
 	}
 	return counts
 }

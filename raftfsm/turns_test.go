@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -139,7 +140,7 @@ func TestReadersAreLetIntoASeries(t *testing.T) {
 			t.Errorf("turn %d: the counter is %d, want %d", turns, got, want)
 		}
 	}
-	ApplyEntry(t, f, EntryOf(2, nil, op.Series{Ops: slices.Repeat([]op.Op{Incr("n")}, op.MaxKeys)}))
+	ApplyEntry(t, f, EntryOf(2, nil, txnop.Series{Ops: slices.Repeat([]op.Op{Incr("n")}, op.MaxKeys)}))
 	if want := op.MaxKeys / turnLen; turns != want {
 		t.Errorf("readers were let in %d times, want %d", turns, want)
 	}

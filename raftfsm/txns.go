@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/prefixlock"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
@@ -48,7 +49,7 @@ func (f *FSM) Abandoned(clock int64, limit int, gone func(op.Attempt) bool) (lef
 }
 
 // Committed returns what finishes the transactions that this group has committed, and whose other groups may not have finished.
-func (f *FSM) Committed() (parts []op.Finish) {
+func (f *FSM) Committed() (parts []txnop.Finish) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	for _, r := range f.state.Txns().Unfinished() {
@@ -56,7 +57,7 @@ func (f *FSM) Committed() (parts []op.Finish) {
 			continue
 		}
 		for _, slot := range r.Decision.Participants {
-			parts = append(parts, op.Finish{Attempt: r.Attempt, OnSlot: slot, Commit: true})
+			parts = append(parts, txnop.Finish{Attempt: r.Attempt, OnSlot: slot, Commit: true})
 		}
 	}
 	return parts

@@ -3,7 +3,7 @@ package raftfsm
 import (
 	"github.com/ringraft/ringraft/internal/data/forecast"
 	"github.com/ringraft/ringraft/internal/memory/sizing"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/raftfsm/internal/records"
 )
 
@@ -40,7 +40,7 @@ func (f *FSM) Use() sizing.GroupUse {
 }
 
 // SweepDue reports whether a Sweep would remove something. If so, the leader should propose an
-// op.Sweep. It judges by group time or clock, whichever is later.
+// groupop.Sweep. It judges by group time or clock, whichever is later.
 func (f *FSM) SweepDue(clock int64) bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
@@ -48,10 +48,10 @@ func (f *FSM) SweepDue(clock int64) bool {
 }
 
 // Rules returns the usage of each rule.
-func (f *FSM) Rules() *op.RuleReport {
+func (f *FSM) Rules() *clusterop.RuleReport {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	return &op.RuleReport{Rules: f.state.Records().Partitions().Statuses(), Applying: f.state.Records().Order().Classifying()}
+	return &clusterop.RuleReport{Rules: f.state.Records().Partitions().Statuses(), Applying: f.state.Records().Order().Classifying()}
 }
 
 // RuleUse returns what the rule of a key has. It is zero for a key without a rule.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
 )
@@ -27,7 +28,7 @@ func TestOtherProtocolsDoNotBypassRulesForCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if res, err := conn.Do(t.Context(), &op.Request{Op: op.Login{Name: "app", Secret: secrets["app"]}}); err != nil || res.Err != nil {
+	if res, err := conn.Do(t.Context(), &op.Request{Op: clusterop.Login{Name: "app", Secret: secrets["app"]}}); err != nil || res.Err != nil {
 		t.Fatal(res.Err, err)
 	}
 	if got := lastOverRedis(t, n.Redis(), []string{"AUTH ops " + secrets["ops"], "ACL SETUSER app -get -info"}); !strings.HasPrefix(got, "+OK") {

@@ -1,8 +1,8 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/archivehealth"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // The metrics of the archive. A node without one reports none of them, so their alerts stay silent.
@@ -17,7 +17,7 @@ var (
 	archiveMetrics = []metric{archiveAge, archiveNewest, archiveUploaded, archiveFailures, archiveGaps}
 )
 
-func (s scrape) archive(status op.NodeStatus) {
+func (s scrape) archive(status clusterop.NodeStatus) {
 	if status.Archive == nil {
 		return
 	}

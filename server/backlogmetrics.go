@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/internal/backlog"
 )
 
@@ -71,7 +71,7 @@ func labelOf(name string) string {
 }
 
 // ledGroups returns the groups of data that a node leads.
-func ledGroups(status op.NodeStatus) (groups []uint64) {
+func ledGroups(status clusterop.NodeStatus) (groups []uint64) {
 	for _, r := range status.Replicas {
 		if r.Role == "leader" && r.Group != 0 {
 			groups = append(groups, r.Group)

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/auth/login"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/replaced"
 )
@@ -85,7 +86,7 @@ type clusterFlag struct {
 }
 
 // settingFlag is the flag of a setting. fills reports whether the flag applies without an edit.
-func settingFlag(change op.SetConfig, given, edited bool, since uint64, fills func(placement.Map) bool) clusterFlag {
+func settingFlag(change clusterop.SetConfig, given, edited bool, since uint64, fills func(placement.Map) bool) clusterFlag {
 	return clusterFlag{change.Name, given, edited, func(c replaced.Cluster) (op.Op, string) {
 		verdict, err := c.Decide(replaced.Wish{SetConfig: change, Edited: edited, Since: since, Fills: fills(c.Map)})
 		switch {
@@ -112,7 +113,7 @@ func (n *Node) passwordFlag(last clusterFlags) clusterFlag {
 		case c.HasPassword(defaultUser, password):
 			return nil, ""
 		case len(c.Map.Users) == 0, edited && !c.OutdatesPassword(defaultUser, password, last.Since):
-			return op.SetUser{Account: n.cfg.withPassword(access.Find(c.Map.Users, defaultUser)), Revoke: true}, ""
+			return clusterop.SetUser{Account: n.cfg.withPassword(access.Find(c.Map.Users, defaultUser)), Revoke: true}, ""
 		}
 		return nil, "the cluster keeps its own password; change that with CONFIG SET requirepass"
 	}}
@@ -125,9 +126,9 @@ func (n *Node) redisFlags(last clusterFlags, isNew bool) []clusterFlag {
 		self, known := m.Node(c.ID)
 		return isNew && known && self.Joined == 0
 	}
-	memory := op.SetConfig{Name: "maxmemory", Value: placement.FormatSize(c.MaxMemory)}
-	policy := op.SetConfig{Name: "maxmemory-policy", Value: c.MaxMemoryPolicy}
-	databases := op.SetConfig{Name: "databases", Value: strconv.Itoa(c.Databases)}
+	memory := clusterop.SetConfig{Name: "maxmemory", Value: placement.FormatSize(c.MaxMemory)}
+	policy := clusterop.SetConfig{Name: "maxmemory-policy", Value: c.MaxMemoryPolicy}
+	databases := clusterop.SetConfig{Name: "databases", Value: strconv.Itoa(c.Databases)}
 	return []clusterFlag{
 		n.passwordFlag(last),
 		settingFlag(policy, c.MaxMemoryPolicy != "", c.MaxMemoryPolicy != last.Policy, last.Since, func(m placement.Map) bool {
@@ -147,7 +148,7 @@ func (n *Node) redisFlags(last clusterFlags, isNew bool) []clusterFlag {
 // compressFlag also turns the setting off, when the flag is removed. It fills the setting of any cluster, since an earlier release may
 // have ignored the flag.
 func (n *Node) compressFlag(last clusterFlags) clusterFlag {
-	change := op.SetConfig{Name: placement.CompressSetting, Value: "off"}
+	change := clusterop.SetConfig{Name: placement.CompressSetting, Value: "off"}
 	if n.cfg.Compress {
 		change.Value = "on"
 	}

@@ -1,7 +1,7 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/text/document"
 )
 
@@ -18,7 +18,7 @@ type dashboardSlowKeys struct {
 	More int                 `json:"more"`
 }
 
-func slowKeysOf(nodes []op.NodeHotKeys) []dashboardSlowKeys {
+func slowKeysOf(nodes []clusterop.NodeHotKeys) []dashboardSlowKeys {
 	all := []dashboardSlowKeys{}
 	for _, node := range nodes {
 		for _, request := range node.Slow {

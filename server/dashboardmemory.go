@@ -1,7 +1,7 @@
 package server
 
 import (
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -12,7 +12,7 @@ type dashboardMemory struct {
 	Capacity  int64           `json:"capacity"`
 	Databases []int64         `json:"databases"` // keys in each
 	Rules     []dashboardRule `json:"rules"`
-	Applying  bool            `json:"applying"` // see op.RuleReport
+	Applying  bool            `json:"applying"` // see clusterop.RuleReport
 }
 
 type dashboardRule struct {
@@ -27,19 +27,19 @@ type dashboardRule struct {
 	rule.Usage
 }
 
-func newDashboardMemory(m placement.Map, nodes []op.NodeStatus) dashboardMemory {
+func newDashboardMemory(m placement.Map, nodes []clusterop.NodeStatus) dashboardMemory {
 	doc := dashboardMemory{Capacity: m.Capacity(), Databases: make([]int64, m.Settings.NumDatabases())}
-	for _, s := range op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes) {
+	for _, s := range clusterop.RuleStatuses(m.Rules, m.Settings.Policy(), nodes) {
 		compress := s.Compress || m.Settings.Compress
 		doc.Rules = append(doc.Rules, dashboardRule{s.Prefix, s.Default, s.Evict, s.MaxBytes, s.NoFlush, s.NoRedelivery, s.Redelivery, compress, s.Usage})
 	}
-	for _, replicas := range op.ReplicasByGroup(nodes) {
+	for _, replicas := range clusterop.ReplicasByGroup(nodes) {
 		doc.add(replicas[0])
 	}
 	return doc
 }
 
-func (d *dashboardMemory) add(r *op.ReplicaStatus) {
+func (d *dashboardMemory) add(r *clusterop.ReplicaStatus) {
 	d.Bytes += r.Bytes
 	d.Applying = d.Applying || r.Rules != nil && r.Rules.Applying
 	if r.Databases == nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/data/forecast"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement/census"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -44,15 +44,15 @@ func (l *lastForecast) get(n *Node) census.Forecast {
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, forecastPatience)
 	defer cancel()
-	var nodes []op.NodeStatus
-	_ = n.ask(ctx, op.Status{All: true}, &nodes) // without answers, the forecast has no figures
+	var nodes []clusterop.NodeStatus
+	_ = n.ask(ctx, clusterop.Status{All: true}, &nodes) // without answers, the forecast has no figures
 	l.value = census.NewForecast(n.shard.Map(), nodes)
 	l.at = time.Now()
 	return l.value
 }
 
-func leadsMetaGroup(status op.NodeStatus) bool {
-	return slices.ContainsFunc(status.Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 && r.Role == "leader" })
+func leadsMetaGroup(status clusterop.NodeStatus) bool {
+	return slices.ContainsFunc(status.Replicas, func(r clusterop.ReplicaStatus) bool { return r.Group == 0 && r.Role == "leader" })
 }
 
 func (s scrape) forecast(f census.Forecast) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/internal/loadhistory"
 )
 
@@ -32,8 +32,8 @@ func (n *Node) sampleLoad() {
 	ctx, cancel := context.WithTimeout(n.ctx, loadhistory.Step)
 	defer cancel()
 	asked := n.shard.Front().WallTime() // nodes answer at once, but one that is down delays the result
-	var nodes []op.NodeStatus
-	if err := n.ask(ctx, op.Status{All: true}, &nodes); err != nil {
+	var nodes []clusterop.NodeStatus
+	if err := n.ask(ctx, clusterop.Status{All: true}, &nodes); err != nil {
 		return // the next sample covers this step too
 	}
 	n.load.Record(asked, n.shard.Map().Capacity(), nodes)

@@ -11,6 +11,8 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
 )
@@ -37,10 +39,10 @@ func TestNoChangeOfAUserUndoesAnother(t *testing.T) {
 		allHaveRead := sync.OnceFunc(func() { read.Done(); read.Wait() })
 		changing.Go(func() {
 			defer allHaveRead()
-			if err := direct.Of(cl).ChangeUser(t.Context(), "shop", func(a access.Account) (op.SetUser, error) {
+			if err := direct.Of(cl).ChangeUser(t.Context(), "shop", func(a access.Account) (clusterop.SetUser, error) {
 				allHaveRead()
 				a.Grants = append(a.Grants, access.Grant{Prefix: fmt.Sprint(i), Read: true})
-				return op.SetUser{Account: a}, nil
+				return clusterop.SetUser{Account: a}, nil
 			}); err != nil {
 				t.Error(err)
 			}
@@ -84,9 +86,9 @@ func TestAReaderOfALockCannotFenceOutItsHolder(t *testing.T) {
 		}
 		return res
 	}
-	send(op.Login{Name: "reader", Secret: secrets["reader"]})
+	send(clusterop.Login{Name: "reader", Secret: secrets["reader"]})
 	for _, o := range []op.Op{op.Set{Key: []byte("{data}own")}, op.Get{Key: []byte("{data}own")}} {
-		if res := send(op.Fenced{Name: []byte("lock"), Token: grant.Token + 1000, Since: 1 << 60, Op: o}); !errors.Is(res.Err, op.ErrNotAdmitted) {
+		if res := send(txnop.Fenced{Name: []byte("lock"), Token: grant.Token + 1000, Since: 1 << 60, Op: o}); !errors.Is(res.Err, op.ErrNotAdmitted) {
 			t.Errorf("%s under an invented token: %v, want %v", o.Code(), res.Err, op.ErrNotAdmitted)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/transport"
 )
 
@@ -63,7 +64,7 @@ func TestUsersHaveLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if res, err := conn.Do(t.Context(), &op.Request{Op: op.Login{Name: "crowd", Secret: secrets["crowd"]}}); err != nil || !res.Err.Is(op.ErrUnavailable) {
+	if res, err := conn.Do(t.Context(), &op.Request{Op: clusterop.Login{Name: "crowd", Secret: secrets["crowd"]}}); err != nil || !res.Err.Is(op.ErrUnavailable) {
 		t.Errorf("native: %+v, %v", res, err)
 	}
 	first.Close()

@@ -15,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/replaced"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -63,9 +64,9 @@ func latestOf(t *testing.T, n *Node) replaced.Cluster {
 
 func (f flagCase) set(t *testing.T, n *Node, value string) {
 	t.Helper()
-	var change op.Op = op.SetConfig{Name: f.name, Value: value}
+	var change op.Op = clusterop.SetConfig{Name: f.name, Value: value}
 	if f.name == "requirepass" {
-		change = op.SetUser{Account: (&Config{RequirePass: value}).withPassword(access.Account{}), Revoke: true}
+		change = clusterop.SetUser{Account: (&Config{RequirePass: value}).withPassword(access.Account{}), Revoke: true}
 	}
 	soon(t, n, func() error {
 		res := n.caller.Do(t.Context(), change, caller.Options{User: access.System})
@@ -215,7 +216,7 @@ func TestAFlagIsDecidedAgainAfterAChangeInBetween(t *testing.T) {
 			return nil
 		}
 		databases.set(t, n, "16")
-		return op.SetConfig{Name: "databases", Value: "20"}
+		return clusterop.SetConfig{Name: "databases", Value: "20"}
 	})
 	if err != nil || !databases.has(t, n, "16") {
 		t.Errorf("the flag has replaced a later change, after %d decisions: %v", decisions, err)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/transport"
 )
 
@@ -60,7 +61,7 @@ func TestAFullNodeAdmitsAdministratorsAndSentinelClients(t *testing.T) {
 		conn, err := transport.Dial(t.Context(), n.Native(), transport.ConnConfig{})
 		succeed(t, err)
 		defer conn.Close()
-		res, err := conn.Do(t.Context(), &op.Request{Op: op.Login{Name: user, Secret: "a-long-password"}})
+		res, err := conn.Do(t.Context(), &op.Request{Op: clusterop.Login{Name: user, Secret: "a-long-password"}})
 		succeed(t, err)
 		if admitted != (res.Err == nil) || !admitted && !strings.Contains(res.Err.Message, "too many connections") {
 			t.Errorf("native, user %s: %v; want admitted: %v", user, res.Err, admitted)

@@ -13,7 +13,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/issuer"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/transport/certs"
 )
 
@@ -62,7 +62,7 @@ func TestRevokedCertificateEndsItsConnections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := direct.Of(app).Change(t.Context(), op.Revoke{Serial: certs.SerialOf(cert), Ends: cert.NotAfter.UnixMilli()}); err != nil {
+	if err := direct.Of(app).Change(t.Context(), clusterop.Revoke{Serial: certs.SerialOf(cert), Ends: cert.NotAfter.UnixMilli()}); err != nil {
 		t.Error(err)
 	}
 	for port, conn := range open {

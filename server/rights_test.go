@@ -18,6 +18,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/samples"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
 )
@@ -98,7 +100,7 @@ func (g *guarded) tryNative(accounts []access.Account) {
 		}
 		defer conn.Close()
 		if user != "" {
-			if res, err := conn.Do(g.t.Context(), &op.Request{Op: op.Login{Name: user, Secret: g.secrets[user]}}); err != nil || res.Err != nil {
+			if res, err := conn.Do(g.t.Context(), &op.Request{Op: clusterop.Login{Name: user, Secret: g.secrets[user]}}); err != nil || res.Err != nil {
 				g.t.Fatal(res.Err, err)
 			}
 		}
@@ -113,9 +115,9 @@ func (g *guarded) tryNative(accounts []access.Account) {
 				if err != nil {
 					g.t.Errorf("native %s: %v", o.Code(), err)
 				}
-				refused, want := res.Err.Is(op.ErrForbidden), op.Forbids(o, u) != nil
+				refused, want := res.Err.Is(op.ErrForbidden), opcodec.Forbids(o, u) != nil
 				switch {
-				case op.CheckClient(o) != nil: // nobody may
+				case opcodec.CheckClient(o) != nil: // nobody may
 					refused, want = res.Err.Is(op.ErrRefused), true
 				case o.Code() == op.CodeAccept: // the token is wrong, and that is what the answer says
 					refused, want = res.Err != nil && strings.Contains(res.Err.Message, "log in"), false

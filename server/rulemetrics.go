@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -48,7 +48,7 @@ type ruleInGroup struct {
 }
 
 // update returns the totals by label. It calls status under its lock, so that concurrent scrapes see the counters in order.
-func (t *ruleTotals) update(status func() op.NodeStatus) map[string]ruleTotal {
+func (t *ruleTotals) update(status func() clusterop.NodeStatus) map[string]ruleTotal {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	last, totals := map[ruleInGroup]rule.Usage{}, map[string]ruleTotal{}

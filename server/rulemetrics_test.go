@@ -11,30 +11,30 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
 )
 
 func TestCountersOfRulesDoNotJumpWhenGroupsMove(t *testing.T) {
 	t.Parallel()
-	replica := func(group uint64, role string, count uint64) op.ReplicaStatus {
-		return op.ReplicaStatus{Group: group, Role: role, Rules: &op.RuleReport{Rules: []rule.Status{
+	replica := func(group uint64, role string, count uint64) clusterop.ReplicaStatus {
+		return clusterop.ReplicaStatus{Group: group, Role: role, Rules: &clusterop.RuleReport{Rules: []rule.Status{
 			{Rule: rule.Rule{Prefix: "a"}, Usage: rule.Usage{Keys: 1, Hits: count, Evicted: count}},
 		}}}
 	}
 	var totals ruleTotals
 	for _, step := range []struct {
 		name     string
-		replicas []op.ReplicaStatus
+		replicas []clusterop.ReplicaStatus
 		want     rule.Usage
 	}{
-		{"start", []op.ReplicaStatus{replica(1, "leader", 10), replica(2, "follower", 100)}, rule.Usage{Keys: 1, Hits: 110, Evicted: 10}},
-		{"it leads both", []op.ReplicaStatus{replica(1, "leader", 10), replica(2, "leader", 101)}, rule.Usage{Keys: 2, Hits: 111, Evicted: 11}},
-		{"a replica leaves", []op.ReplicaStatus{replica(1, "leader", 10)}, rule.Usage{Keys: 1, Hits: 111, Evicted: 11}},
-		{"a replica starts again", []op.ReplicaStatus{replica(1, "follower", 2)}, rule.Usage{Hits: 113, Evicted: 11}},
+		{"start", []clusterop.ReplicaStatus{replica(1, "leader", 10), replica(2, "follower", 100)}, rule.Usage{Keys: 1, Hits: 110, Evicted: 10}},
+		{"it leads both", []clusterop.ReplicaStatus{replica(1, "leader", 10), replica(2, "leader", 101)}, rule.Usage{Keys: 2, Hits: 111, Evicted: 11}},
+		{"a replica leaves", []clusterop.ReplicaStatus{replica(1, "leader", 10)}, rule.Usage{Keys: 1, Hits: 111, Evicted: 11}},
+		{"a replica starts again", []clusterop.ReplicaStatus{replica(1, "follower", 2)}, rule.Usage{Hits: 113, Evicted: 11}},
 	} {
-		if got := totals.update(func() op.NodeStatus { return op.NodeStatus{Replicas: step.replicas} })["a"].Usage; got != step.want {
+		if got := totals.update(func() clusterop.NodeStatus { return clusterop.NodeStatus{Replicas: step.replicas} })["a"].Usage; got != step.want {
 			t.Errorf("%s: %+v, want %+v", step.name, got, step.want)
 		}
 	}

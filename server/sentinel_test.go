@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/integration/testkit/short"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
 )
@@ -70,7 +70,7 @@ func agreedMaster(t *testing.T, nodes ...*Node) (master *Node, others []*Node) {
 	t.Helper()
 	soon(t, nodes[0], func() error {
 		i := slices.IndexFunc(nodes, func(n *Node) bool {
-			return n.shard.Ready() == nil && !slices.ContainsFunc(n.shard.Status().Replicas, func(r op.ReplicaStatus) bool { return r.Role != "leader" })
+			return n.shard.Ready() == nil && !slices.ContainsFunc(n.shard.Status().Replicas, func(r clusterop.ReplicaStatus) bool { return r.Role != "leader" })
 		})
 		if i < 0 {
 			return fmt.Errorf("no node leads all groups: %+v", nodes[0].shard.Status().Replicas)
@@ -134,7 +134,7 @@ func TestAllSentinelsNameTheNodeThatLeads(t *testing.T) {
 	events := bufio.NewScanner(sayTo(t, others[0].Sentinel(), "PSUBSCRIBE +switch-*"))
 	readLine(t, events, ":1")
 	soon(t, first, func() error {
-		return first.ask(t.Context(), op.Transfer{Group: 1, To: others[1].cfg.ID}, new(any))
+		return first.ask(t.Context(), clusterop.Transfer{Group: 1, To: others[1].cfg.ID}, new(any))
 	})
 	readLine(t, events, strings.ReplaceAll("mymaster "+first.Redis()+" "+others[1].Redis(), ":", " "))
 	second, others := agreedMaster(t, nodes...)

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 	"github.com/ringraft/ringraft/internal/text/document"
 	"github.com/ringraft/ringraft/shard/storage"
@@ -20,7 +21,7 @@ import (
 const shownSlow = reqlog.Reported
 
 // describe adds what the node knows of its clients to its status.
-func (n *Node) describe(s *op.NodeStatus) {
+func (n *Node) describe(s *clusterop.NodeStatus) {
 	n.countRequests(s)
 	s.Polled = n.polled.Load()
 	s.RSS = residentBytes()
@@ -28,17 +29,17 @@ func (n *Node) describe(s *op.NodeStatus) {
 	s.DataInMemory = n.cfg.memoryVolume > 0
 	if dir, onDisk := n.store.(*storage.Dir); onDisk {
 		free, _ := dir.Free()
-		s.Disk = op.Usage{Used: dir.DiskSize() - free, Limit: dir.DiskSize()}
+		s.Disk = clusterop.Usage{Used: dir.DiskSize() - free, Limit: dir.DiskSize()}
 	}
-	s.Clients = op.Usage{Used: int64(n.places.Taken()), Limit: int64(n.places.Limit())}
-	s.ClientMemory = op.Usage{Used: n.memory.Unreserved(), Limit: n.memory.Limit()}
+	s.Clients = clusterop.Usage{Used: int64(n.places.Taken()), Limit: int64(n.places.Limit())}
+	s.ClientMemory = clusterop.Usage{Used: n.memory.Unreserved(), Limit: n.memory.Limit()}
 	s.BadCertificate = slices.ContainsFunc(n.allCerts, (*certs.Directory).EndsSoon)
 	if key := n.requests.Hot(); key != nil {
 		hash, _ := n.shard.Front().SlotHash()
 		s.HotSlots = []uint16{hash.SlotOf(key)}
 	}
 	for _, r := range n.requests.Last(shownSlow) {
-		s.Slow = append(s.Slow, op.SlowRequest{
+		s.Slow = append(s.Slow, clusterop.SlowRequest{
 			ID: r.ID, Time: r.At.UnixMilli(), Front: r.Front, Operation: r.Words[0],
 			Total: r.Took.Microseconds(), Waiting: r.Waited().Microseconds(), Log: r.Log.Microseconds(), Applying: r.Apply.Microseconds(),
 		})
@@ -60,8 +61,8 @@ func residentBytes() int64 {
 
 // hotKeys returns the keys that the clients of all nodes read and write most, and those of slow requests. They are for administrators.
 func (n *Node) hotKeys(ctx context.Context) (any, error) {
-	var nodes []op.NodeHotKeys
-	err := n.ask(ctx, op.HotKeys{}, &nodes)
+	var nodes []clusterop.NodeHotKeys
+	err := n.ask(ctx, clusterop.HotKeys{}, &nodes)
 	return dashboardKeys{document.NewHotKeys(nodes), slowKeysOf(nodes)}, err
 }
 
@@ -75,7 +76,7 @@ func (n *Node) ask(ctx context.Context, o op.Op, detail any) error {
 }
 
 // countRequests adds the requests of clients that this node has answered to its status.
-func (n *Node) countRequests(s *op.NodeStatus) {
+func (n *Node) countRequests(s *clusterop.NodeStatus) {
 	if !n.opened.Load() {
 		return
 	}

@@ -19,6 +19,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/issuer"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
 	"github.com/ringraft/ringraft/transport/certs"
@@ -35,9 +37,9 @@ var (
 	// GET /metrics is for all users.
 	adminAttempts  = []string{"GET /value?key=bank:1", "PUT /value?key=bank:1&version=1", "DELETE /value?key=bank:1&version=1", "GET /debug/pprof/heap", "GET /debug/pprof/cmdline"}
 	nativeAttempts = []op.Op{
-		op.Get{Key: []byte("bank:1")}, op.Set{Key: []byte("bank:1")}, op.Delete{Key: []byte("bank:1")}, op.Follow{Prefix: true, Key: []byte("bank:"), Limit: 1}, op.Acquire{Name: []byte("bank:1"), Units: 1, Of: 1, TTL: 1000},
-		op.Scan{Last: op.Slots - 1, Limit: 1}, op.SetConfig{Name: "max-bytes", Value: "1GiB"}, op.ListUsers{}, op.SetUser{Account: access.Account{Name: "mole"}}, op.SetNode{Node: "n1", State: "leaving"}, op.Save{}, op.Upgrade{},
-		op.Invite{Node: "n9", ID: make([]byte, op.InvitationID), TTL: 1000}, op.Revoke{Serial: "1"},
+		op.Get{Key: []byte("bank:1")}, op.Set{Key: []byte("bank:1")}, op.Delete{Key: []byte("bank:1")}, op.Follow{Prefix: true, Key: []byte("bank:"), Limit: 1}, lockop.Acquire{Name: []byte("bank:1"), Units: 1, Of: 1, TTL: 1000},
+		op.Scan{Last: op.Slots - 1, Limit: 1}, clusterop.SetConfig{Name: "max-bytes", Value: "1GiB"}, clusterop.ListUsers{}, clusterop.SetUser{Account: access.Account{Name: "mole"}}, clusterop.SetNode{Node: "n1", State: "leaving"}, clusterop.Save{}, clusterop.Upgrade{},
+		clusterop.Invite{Node: "n9", ID: make([]byte, clusterop.InvitationID), TTL: 1000}, clusterop.Revoke{Serial: "1"},
 	}
 )
 
@@ -157,7 +159,7 @@ func TestNobodyDoesWhatTheThreatModelForbids(t *testing.T) {
 		{Name: "ops", Rights: access.Rights{May: access.Admin}},
 		{Name: "shop", Rights: access.Rights{May: access.Scan | access.Script | access.Protect, Grants: []access.Grant{{Prefix: "shop:", Read: true, Write: true}}}},
 	} {
-		if err := direct.Of(admin).Change(t.Context(), op.SetUser{Account: a}); err != nil {
+		if err := direct.Of(admin).Change(t.Context(), clusterop.SetUser{Account: a}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -165,7 +167,7 @@ func TestNobodyDoesWhatTheThreatModelForbids(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := direct.Of(admin).Change(t.Context(), op.Revoke{Serial: certs.SerialOf(cert), Ends: cert.NotAfter.UnixMilli()}); err != nil {
+	if err := direct.Of(admin).Change(t.Context(), clusterop.Revoke{Serial: certs.SerialOf(cert), Ends: cert.NotAfter.UnixMilli()}); err != nil {
 		t.Fatal(err)
 	}
 	nobody := with(ops)

@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/issuer"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
 	"github.com/ringraft/ringraft/transport/certs"
@@ -47,7 +48,7 @@ func addUsers(t *testing.T, endpoint string, accounts ...access.Account) (secret
 	for _, a := range append([]access.Account{{Name: "ops", Rights: access.Rights{May: access.Admin}}}, accounts...) {
 		text, kept := access.NewSecret()
 		secrets[a.Name], a.Secrets = text, []access.Secret{kept}
-		if err := direct.Of(admin).Change(t.Context(), op.SetUser{Account: a}); err != nil {
+		if err := direct.Of(admin).Change(t.Context(), clusterop.SetUser{Account: a}); err != nil {
 			t.Fatal(err)
 		}
 		if a.Name == "ops" {
@@ -186,7 +187,7 @@ func TestSessionsBelongToTheirUser(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer conn.Close()
-			if res, err := conn.Do(t.Context(), &op.Request{Op: op.Login{Name: name, Secret: secrets[name]}}); err != nil || res.Err != nil {
+			if res, err := conn.Do(t.Context(), &op.Request{Op: clusterop.Login{Name: name, Secret: secrets[name]}}); err != nil || res.Err != nil {
 				t.Fatal(res.Err, err)
 			}
 			res, err := conn.Do(t.Context(), &req)
@@ -238,7 +239,7 @@ func TestACertificateIsALogin(t *testing.T) {
 		{Name: "ops", Rights: access.Rights{May: access.Admin}},
 		{Name: "shop", Rights: access.Rights{Grants: []access.Grant{{Prefix: "shop:", Read: true}}}},
 	} {
-		if err := direct.Of(ops).Change(t.Context(), op.SetUser{Account: a}); err != nil {
+		if err := direct.Of(ops).Change(t.Context(), clusterop.SetUser{Account: a}); err != nil {
 			t.Fatal(err)
 		}
 	}

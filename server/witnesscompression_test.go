@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server"
 )
@@ -57,6 +58,6 @@ func TestAWitnessPassesCompressedValuesOn(t *testing.T) {
 
 func usesDictionary(ctx context.Context, c *client.Client) bool {
 	nodes, _ := direct.Of(c).Status(ctx) // the caller tries again
-	uses := func(r op.ReplicaStatus) bool { return r.Rules != nil && len(r.Rules.Dictionaries) > 0 }
-	return slices.ContainsFunc(nodes, func(n op.NodeStatus) bool { return slices.ContainsFunc(n.Replicas, uses) })
+	uses := func(r clusterop.ReplicaStatus) bool { return r.Rules != nil && len(r.Rules.Dictionaries) > 0 }
+	return slices.ContainsFunc(nodes, func(n clusterop.NodeStatus) bool { return slices.ContainsFunc(n.Replicas, uses) })
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/shard/internal/audit"
 	"github.com/ringraft/ringraft/shard/internal/backup"
 	"github.com/ringraft/ringraft/shard/internal/formation"
@@ -23,8 +25,8 @@ func seedDocuments(f *testing.F) {
 	for _, v := range []any{
 		formation.Greeting{Node: "n1", Incarnation: "a", Members: map[string]string{"n1": "a"}, Init: []string{"n1"}},
 		audit.Question{}, audit.Answer{}, reads.TouchRequest{Group: 1, Keys: [][]byte{[]byte("k")}},
-		meta.Result{Epoch: 3, Kind: op.KindInvalid, Field: "f", Text: "t"}, op.Transfer{Group: 1, To: "n2"}, op.NodeStatus{},
-		backup.Call{Step: 3, Group: 1, Name: "b", Committed: []op.Finish{{Commit: true}}},
+		meta.Result{Epoch: 3, Kind: op.KindInvalid, Field: "f", Text: "t"}, clusterop.Transfer{Group: 1, To: "n2"}, clusterop.NodeStatus{},
+		backup.Call{Step: 3, Group: 1, Name: "b", Committed: []txnop.Finish{{Commit: true}}},
 	} {
 		f.Add(op.EncodeDetail(v))
 	}

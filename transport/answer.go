@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 )
 
@@ -34,7 +35,7 @@ func (a *answer) Reply(res op.Result) {
 		res = a.conn.cfg.Held.Screen(a.op, res)
 	}
 	if a.spreads {
-		op.MarkSpread(&res)
+		clusterop.MarkSpread(&res)
 	}
 	a.conn.reply(a, &res)
 }
@@ -78,9 +79,9 @@ func (a *answer) note(took time.Duration, res *op.Result) {
 	if asked == nil || a.waits || took == 0 && len(res.Detail) == 0 {
 		return
 	}
-	var stages op.Stages
+	var stages clusterop.Stages
 	if _, writes := asked.(op.Write); writes {
-		stages = op.StagesOf(res)
+		stages = clusterop.StagesOf(res)
 	}
 	if took = max(took, micros(stages.Total())); a.conn.cfg.Requests.Wants(took) {
 		keys := op.XXHash.Keys(asked)

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 )
 
@@ -77,7 +78,7 @@ func BenchmarkBurst(b *testing.B) {
 	key := []byte("key:000000000042")
 	set := make(chan op.Result, 1)
 	write := op.Request{Op: op.Set{Key: key, Value: make([]byte, 128)}}
-	write, err := op.DecodeRequest(write.AppendTo(nil)) // with what goes into the log
+	write, err := opcodec.DecodeRequest(write.AppendTo(nil)) // with what goes into the log
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -8,6 +8,9 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/transport/certs"
 )
 
@@ -30,19 +33,19 @@ func (c *serverConn) asClient(req *op.Request) *op.Error {
 		req.Op = o
 		req.Raw = op.AppendCommand(nil, req.Command())
 	}
-	if o, fenced := req.Op.(op.Fenced); fenced {
+	if o, fenced := req.Op.(txnop.Fenced); fenced {
 		req.Untrusted = o.Since != 0 && !c.user.Writes(o.Name)
 	}
-	if err := op.CheckClient(req.Op); err != nil {
+	if err := opcodec.CheckClient(req.Op); err != nil {
 		return err
 	}
-	return op.Forbids(req.Op, c.user)
+	return opcodec.Forbids(req.Op, c.user)
 }
 
 func (c *serverConn) clientOrigin() access.Origin { return certs.OriginOf(c.conn.Conn) }
 
 // login checks the secret, and gives the connection to the user.
-func (c *serverConn) login(o op.Login) op.Result {
+func (c *serverConn) login(o clusterop.Login) op.Result {
 	if c.cfg.Users.Anybody().Unknown() {
 		return op.Fail(op.Unavailable("this node does not know the users of the cluster yet"))
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 )
 
 // TestClientsAreToldFromNodes: the handler never sees a client's operation on a record of the
@@ -20,7 +21,7 @@ func TestClientsAreToldFromNodes(t *testing.T) {
 		op.Looker
 	}{handlerFunc(func(req op.Request, reply op.Replier) {
 		h.Serve(req, reply)
-		sent, err := op.DecodeRequest(req.AppendTo(nil)) // as it goes into the log
+		sent, err := opcodec.DecodeRequest(req.AppendTo(nil)) // as it goes into the log
 		if err != nil {
 			t.Error(err)
 		}

@@ -11,6 +11,9 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // How a call ends when it gets no answer, by what it does and how far it came.
@@ -26,31 +29,31 @@ func TestOutcomeOfCallsWithoutAnAnswer(t *testing.T) {
 		{op.MGet{Keys: [][]byte{[]byte("k")}}, false},
 		{op.Scan{Cursor: op.ScanCursor(0, nil), Limit: 1}, false},
 		{op.Scan{Cursor: op.ScanCursor(0, nil), Limit: 1, Attached: true}, false},
-		{op.GetTxn{}, false},
-		{op.Hello{}, false},
-		{op.ClusterMap{}, false},
-		{op.Status{}, false},
+		{txnop.GetTxn{}, false},
+		{clusterop.Hello{}, false},
+		{clusterop.ClusterMap{}, false},
+		{clusterop.Status{}, false},
 		{set("k", "v"), true},
 		{op.Delete{Key: []byte("k")}, true},
 		{op.Expire{Key: []byte("k")}, true},
 		{op.Add{Key: []byte("k")}, true},
 		{op.MSet{}, true},
 		{op.MDelete{Keys: [][]byte{[]byte("k")}}, true},
-		{op.Txn{}, true},
+		{txnop.Txn{}, true},
 		{op.OpenSession{}, true},
 		{op.OpenSession{Owner: 9}, true},
-		{op.AbortTxn{}, true},
+		{txnop.AbortTxn{}, true},
 		{op.CloseSession{}, true},
-		{op.Once{}, true},
-		{op.Once{Rationed: true}, true},
-		{op.Transfer{}, true},
-		{op.SetConfig{}, true},
-		{op.Sweep{Limit: 1}, true},
-		{op.Configure{}, true},
-		{op.Prepare{}, true},
-		{op.Decide{}, true},
-		{op.Finish{}, true},
-		{op.Forget{}, true},
+		{txnop.Once{}, true},
+		{txnop.Once{Rationed: true}, true},
+		{clusterop.Transfer{}, true},
+		{clusterop.SetConfig{}, true},
+		{groupop.Sweep{Limit: 1}, true},
+		{groupop.Configure{}, true},
+		{txnop.Prepare{}, true},
+		{txnop.Decide{}, true},
+		{txnop.Finish{}, true},
+		{txnop.Forget{}, true},
 	}
 	goodbye := func(k op.Kind) func(context.CancelFunc, *Conn, net.Conn) {
 		return func(_ context.CancelFunc, _ *Conn, server net.Conn) {

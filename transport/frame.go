@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 const (
@@ -21,7 +22,7 @@ const (
 // checkSize refuses a request of too many bytes. Only a transaction with an id can exceed a log entry: its coordinator divides it.
 func checkSize(o op.Op, size int) *op.Error {
 	most := op.MaxMessage
-	if txn, ok := o.(op.Txn); ok && txn.Spans() {
+	if txn, ok := o.(txnop.Txn); ok && txn.Spans() {
 		most = maxRequest
 	}
 	if size > most {

@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 )
@@ -118,7 +119,7 @@ func (l *lookups) append(i int, res *op.Result) (more bool) {
 	}
 	if l.log.Spreads(l.asked[i].Key) {
 		marked := *res
-		op.MarkSpread(&marked)
+		clusterop.MarkSpread(&marked)
 		res = &marked
 	}
 	l.out = appendResult(l.out, kindResponse, l.frames[i].id, res)

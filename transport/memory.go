@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/claim"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 )
 
 const (
@@ -68,12 +69,12 @@ func (c *serverConn) claimOf(body *stream.Upload) (described claim.Claim) {
 		return described
 	}
 	body.View(func(encoded []byte) {
-		req, err := op.DecodeRequest(encoded)
+		req, err := opcodec.DecodeRequest(encoded)
 		if err != nil {
 			described.Refusal = badRequest(err)
 			return
 		}
-		described = op.ClaimOf(req.Op, c.user)
+		described = opcodec.ClaimOf(req.Op, c.user)
 	})
 	return described
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 func TestConnectionOverTheLimitIsToldSo(t *testing.T) {
@@ -231,7 +232,7 @@ func TestListenerThatFailsEndsServe(t *testing.T) {
 func TestSlowRequestsAreNoted(t *testing.T) {
 	t.Parallel()
 	log := reqlog.New()
-	stages := op.Stages{Queue: 1000, Log: time.Hour.Microseconds(), Apply: time.Minute.Microseconds()}.Encode()
+	stages := clusterop.Stages{Queue: 1000, Log: time.Hour.Microseconds(), Apply: time.Minute.Microseconds()}.Encode()
 	_, addr := serveTCP(t, ServerConfig{Requests: log, Handler: handlerFunc(func(req op.Request, reply op.Replier) { reply.Reply(op.Result{Detail: stages}) })})
 	conn := dialConn(t, addr, ConnConfig{})
 	for _, o := range []op.Op{op.Set{Key: []byte("k"), Value: []byte("private")}, op.Get{Key: []byte("k")}, op.Follow{Key: []byte("k")}} {

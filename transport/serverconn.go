@@ -16,6 +16,8 @@ import (
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 	"github.com/ringraft/ringraft/transport/certs"
 )
@@ -189,7 +191,7 @@ func (c *serverConn) next() (frame, error) {
 
 // serve decodes one request and hands it over, or answers it with what is wrong.
 func (c *serverConn) serve(f frame) {
-	req, err := op.DecodeRequest(f.body)
+	req, err := opcodec.DecodeRequest(f.body)
 	if err != nil {
 		c.answer(f, 0).Reply(op.Fail(badRequest(err)))
 		return
@@ -198,7 +200,7 @@ func (c *serverConn) serve(f frame) {
 		c.answer(f, 0).Reply(op.Fail(err))
 		return
 	}
-	if o, ok := req.Op.(op.Login); ok {
+	if o, ok := req.Op.(clusterop.Login); ok {
 		c.answer(f, 0).Reply(c.login(o))
 		return
 	}

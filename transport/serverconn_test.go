@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 )
 
 // A bad request costs its sender an error and nobody the connection.
@@ -314,7 +315,7 @@ func TestRequestsThatWaitCount(t *testing.T) {
 		_, l := servePipe(t, ServerConfig{Handler: h, Memory: memory})
 		c := rawPipe(t, l)
 		for id := range uint32(count) {
-			c.send(request(id+1, op.Holder{Name: []byte("l"), Wait: op.MaxWait}))
+			c.send(request(id+1, lockop.Holder{Name: []byte("l"), Wait: op.MaxWait}))
 		}
 		synctest.Wait()
 		if used := memory.Used(); used < connCost+count*parkedCost-budget.Step {

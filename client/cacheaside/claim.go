@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -204,7 +205,7 @@ func (cl *claim) store(ctx context.Context, calls []*call, entries []Entry) []st
 		origins = append(origins, i)
 	}
 	r.newOp = func(batch []int) op.Op {
-		series := op.Series{Ops: make([]op.Op, len(batch))}
+		series := txnop.Series{Ops: make([]op.Op, len(batch))}
 		for n, i := range batch {
 			series.Ops[n] = storeOp(r.calls[i], entries[origins[i]])
 		}

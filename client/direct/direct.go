@@ -20,6 +20,8 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/hidden"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -60,8 +62,8 @@ func (c Client) Named(ctx context.Context, scan op.Scan) iter.Seq2[op.Item, erro
 }
 
 // Status returns what every node reports about itself and its replicas.
-func (c Client) Status(ctx context.Context) ([]op.NodeStatus, error) {
-	return detail[[]op.NodeStatus](ctx, c, op.Status{All: true})
+func (c Client) Status(ctx context.Context) ([]clusterop.NodeStatus, error) {
+	return detail[[]clusterop.NodeStatus](ctx, c, clusterop.Status{All: true})
 }
 
 // SlotHash returns the hash that maps the cluster's keys to slots. It never changes.
@@ -77,7 +79,7 @@ func (c Client) CacheAside() *cacheaside.Cluster { return internals.CacheAside(c
 func Op(o op.Op, err *op.Error) client.Op { return internals.Op(o, err) }
 
 // Txn returns the transaction that o stands for. Its ID is not used.
-func Txn(o op.Txn) client.Txn {
+func Txn(o txnop.Txn) client.Txn {
 	var txn client.Txn
 	for _, compare := range o.Compares {
 		txn.If = append(txn.If, internals.Compare(compare))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/transport"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -35,5 +36,5 @@ func acceptAt(ctx context.Context, address string, id []byte) (op.Result, error)
 		return op.Result{}, err
 	}
 	defer conn.Close()
-	return caller.Ask(ctx, conn, op.Accept{ID: id})
+	return caller.Ask(ctx, conn, clusterop.Accept{ID: id})
 }

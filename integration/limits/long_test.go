@@ -14,6 +14,8 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/server"
 )
 
@@ -145,8 +147,8 @@ func TestARestoreTakesLongRecords(t *testing.T) {
 		{Key: []byte(key), Record: op.Record{Value: value, Version: 2}},
 		{Key: []byte(key + text(op.MaxLongKey-len(key))), Record: op.Record{Value: []byte("after"), Version: 3}},
 	}
-	refill := op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: direct.Of(nodes.native).SlotHash().SlotOf([]byte(key)), Records: records}}
-	if err := cmp.Or(direct.Of(nodes.native).Refill(t.Context(), refill), direct.Of(nodes.native).EndRestore(t.Context(), op.Restore{ID: id, Done: true})); err != nil {
+	refill := groupop.Refill{Restore: id, Adopt: groupop.Adopt{OnSlot: direct.Of(nodes.native).SlotHash().SlotOf([]byte(key)), Records: records}}
+	if err := cmp.Or(direct.Of(nodes.native).Refill(t.Context(), refill), direct.Of(nodes.native).EndRestore(t.Context(), clusterop.Restore{ID: id, Done: true})); err != nil {
 		t.Fatal(err)
 	}
 	c := &session{T: t, cluster: nodes, role: leader}

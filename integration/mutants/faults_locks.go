@@ -61,7 +61,7 @@ var lockFaults = []fault{
 	},
 	{
 		name: "latework", what: "A worker completes a work that another one does by now.",
-		edits: []edit{{`op.Held{Name: name, Token: w.Token}, record`, `record`}},
+		edits: []edit{{`lockop.Held{Name: name, Token: w.Token}, record`, `record`}},
 		nets:  []net{{"TestTheWorkOfADeadWorkerIsPassedOn"}},
 	},
 	{

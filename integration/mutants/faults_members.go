@@ -143,7 +143,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "oldversions", what: "After a restore, versions and tokens are given out again.",
-		edits: []edit{{`next.RaiseEra(slot, op.EraBits)`, ``}, {`s.Raise(slot, floor)`, `_ = slot`}},
+		edits: []edit{{`next.RaiseEra(slot, groupop.EraBits)`, ``}, {`s.Raise(slot, floor)`, `_ = slot`}},
 		nets:  []net{{"TestRestoreIsSeenAtItsEnd"}, {"TestABackupRestoresEverything"}},
 	},
 }

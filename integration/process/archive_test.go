@@ -21,7 +21,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/transfer/objectstore"
 )
 
@@ -47,7 +47,7 @@ func TestArchiveInS3SurvivesKillsASplitAndOutages(t *testing.T) {
 	}
 	awaitPoint := func() {
 		suite.Eventually(t, "a restore point", func() error {
-			_, stored, err := direct.Of(c.Client).RestorePoint(t.Context(), op.RestorePoint{Reason: op.PointRequested})
+			_, stored, err := direct.Of(c.Client).RestorePoint(t.Context(), clusterop.RestorePoint{Reason: clusterop.PointRequested})
 			if !stored {
 				return errors.Join(err, errors.New("it is not stored"))
 			}

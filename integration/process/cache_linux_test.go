@@ -14,7 +14,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 func wantOutput(c *livecluster.Cluster, text string, args ...string) {
@@ -30,7 +30,7 @@ func wantOutput(c *livecluster.Cluster, text string, args ...string) {
 
 func awaitRestorePoint(c *livecluster.Cluster) {
 	suite.Eventually(c.T, "a restore point", func() error {
-		_, stored, err := direct.Of(c.Client).RestorePoint(c.T.Context(), op.RestorePoint{Reason: op.PointRequested})
+		_, stored, err := direct.Of(c.Client).RestorePoint(c.T.Context(), clusterop.RestorePoint{Reason: clusterop.PointRequested})
 		if !stored {
 			return errors.Join(err, errors.New("it is not stored"))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // liveCallTimeout is short, so that outcomes become unknown.
@@ -70,7 +71,7 @@ func (c *liveCaller) resolve(o op.Op, t client.Ticket) (op.Result, error) {
 	defer cancel()
 	r, err := c.client.Resolve(ctx, t)
 	switch o.(type) {
-	case op.Txn:
+	case txnop.Txn:
 		return txnResult(r.Txn), err
 	case op.MSet, op.MDelete:
 		return op.Result{Items: itemsOf(r.Keys)}, err
@@ -105,7 +106,7 @@ func (c *liveCaller) call(ctx context.Context, o op.Op, level client.Level) (res
 		res.Number, err = c.client.Add(ctx, string(o.Key), o.Delta, addOptions(o)...)
 	case op.Expire:
 		err = c.client.Expire(ctx, string(o.Key), time.Duration(o.TTL)*time.Millisecond)
-	case op.Txn:
+	case txnop.Txn:
 		t, err := c.client.Txn(ctx, transaction(o))
 		return txnResult(t), err
 	default:
@@ -160,7 +161,7 @@ func addOptions(o op.Add) []client.WriteOption {
 	return opts
 }
 
-func transaction(o op.Txn) (t client.Txn) {
+func transaction(o txnop.Txn) (t client.Txn) {
 	for _, c := range o.Compares {
 		t.If = append(t.If, client.When(string(c.Key), condition(c.Cond)...))
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // patient is a heartbeat timeout after which a test can tell an election that waited
@@ -47,7 +47,7 @@ func TestGroupsOfAKilledProcessDoNotWaitForHeartbeats(t *testing.T) {
 }
 
 // groupsLedIn returns the groups that a node led in a status.
-func groupsLedIn(nodes []op.NodeStatus, id string) (led []uint64) {
+func groupsLedIn(nodes []clusterop.NodeStatus, id string) (led []uint64) {
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
 			if n.Node == id && r.Role == "leader" {

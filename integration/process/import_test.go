@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // TestRealDataSurvivesTheDeathOfABusyLeader loads real records, kills a leader that
@@ -105,7 +106,7 @@ func busiestGroup(c *livecluster.Cluster) uint64 {
 	if err != nil {
 		c.T.Fatal(err)
 	}
-	var busiest op.ReplicaStatus
+	var busiest clusterop.ReplicaStatus
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
 			if r.Keys > busiest.Keys {

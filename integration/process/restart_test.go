@@ -13,7 +13,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 var rounds = flag.Int("rounds", 1, "how many times a rolling restart goes round")
@@ -80,7 +80,7 @@ func waitCaughtUpUnderLoad(c *livecluster.Cluster) {
 	})
 }
 
-func nearlyCaughtUp(nodes []op.NodeStatus) error {
+func nearlyCaughtUp(nodes []clusterop.NodeStatus) error {
 	const few = 100 // entries
 	commit := map[uint64]uint64{}
 	for _, n := range nodes {

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // TestNodeStopsWhoeverHoldsOn stops the last node that runs, to which nothing can be
@@ -17,7 +18,7 @@ func TestNodeStopsWhoeverHoldsOn(t *testing.T) {
 	t.Parallel()
 	c := livecluster.Start(t, 3, "--groups", "1", "--stop-timeout", "2s")
 	last := c.Leader(1)
-	if _, err := c.ConnectTo(last).Do(t.Context(), &op.Request{Epoch: op.NewestFeatures, Op: op.Hello{}}); err != nil {
+	if _, err := c.ConnectTo(last).Do(t.Context(), &op.Request{Epoch: op.NewestFeatures, Op: clusterop.Hello{}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, addr := range []string{last.Native, last.Peer} {

@@ -10,6 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/raftfsm"
 )
 
@@ -129,7 +130,7 @@ func hashOf(snapshot []byte) op.Hash { return op.Hash(binary.BigEndian.Uint16(sn
 
 // addEntry adds the format of an entry, and what its commands leave in the state besides records.
 func (k Kinds) addEntry(b []byte) error {
-	entry, err := op.DecodeEntry(b)
+	entry, err := opcodec.DecodeEntry(b)
 	for err == nil && entry.Len() > 0 {
 		var c op.Command
 		if c, err = entry.Next(); err == nil {

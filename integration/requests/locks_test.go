@@ -1,7 +1,5 @@
 package requests
 
-// The workflows of locks, reservations and idempotent work.
-
 import (
 	"errors"
 	"fmt"
@@ -10,7 +8,10 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 )
+
+// The workflows of locks, reservations and idempotent work.
 
 // locksWorkflow has a lock and a rate limit for each item. The item's bytes are written under its lock.
 var locksWorkflow = workflow{name: "locks", steps: []step{
@@ -135,7 +136,7 @@ func goShowLock(b *batch) error {
 	for _, h := range holders {
 		owners[h.Token] = h.Owner
 	}
-	place, asked := direct.Of(b.client).Ask(b.ctx, op.Place{Name: []byte(b.prefix), Token: b.tokens[0]}, client.Fresh)
+	place, asked := direct.Of(b.client).Ask(b.ctx, lockop.Place{Name: []byte(b.prefix), Token: b.tokens[0]}, client.Fresh)
 	return errors.Join(b.checkOwners(owners, err), want(place.Found, true, asked))
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // replicaID names a replica.
@@ -21,20 +21,20 @@ type replicaID struct {
 
 // census is the state of all groups with keys.
 type census struct {
-	nodes   []op.NodeStatus
-	leaders map[uint64]op.ReplicaStatus
+	nodes   []clusterop.NodeStatus
+	leaders map[uint64]clusterop.ReplicaStatus
 	evicted map[replicaID]uint64
 }
 
 // settle returns the state once all replicas have applied all entries, and the groups have stopped freeing memory.
 func (r *rig) settle() (c census, err error) {
-	var previous map[uint64]op.ReplicaStatus
+	var previous map[uint64]clusterop.ReplicaStatus
 	err = r.await(func() (err error) {
 		c, err = r.takeCensus()
 		if err != nil {
 			return err
 		}
-		isStill := maps.EqualFunc(previous, c.leaders, func(a, b op.ReplicaStatus) bool { return a.Bytes == b.Bytes })
+		isStill := maps.EqualFunc(previous, c.leaders, func(a, b clusterop.ReplicaStatus) bool { return a.Bytes == b.Bytes })
 		previous = c.leaders
 		if !isStill {
 			return errors.New("the groups still change")
@@ -46,7 +46,7 @@ func (r *rig) settle() (c census, err error) {
 
 // takeCensus fails while a replica is behind, or has work left.
 func (r *rig) takeCensus() (c census, err error) {
-	c = census{leaders: map[uint64]op.ReplicaStatus{}, evicted: map[replicaID]uint64{}}
+	c = census{leaders: map[uint64]clusterop.ReplicaStatus{}, evicted: map[replicaID]uint64{}}
 	c.nodes, err = direct.Of(r.client).Status(context.Background())
 	if err != nil {
 		return c, err

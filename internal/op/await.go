@@ -31,4 +31,4 @@ func PatienceOf(o Op) int64 {
 	return 0
 }
 
-func checkWait(ms int64) *Error { return checkMillis("wait", ms, 0, MaxWait) }
+func CheckWait(ms int64) *Error { return CheckMillis("wait", ms, 0, MaxWait) }

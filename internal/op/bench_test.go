@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 )
 
 const benchOps = 64 // of an entry
@@ -40,7 +41,7 @@ func BenchmarkDecodeRequest(b *testing.B) {
 			b.SetBytes(int64(len(encoded)))
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, err := op.DecodeRequest(encoded); err != nil {
+				if _, err := opcodec.DecodeRequest(encoded); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -92,7 +93,7 @@ func BenchmarkEntry(b *testing.B) {
 		b.SetBytes(int64(len(encoded)))
 		b.ReportAllocs()
 		for b.Loop() {
-			if err := op.CheckEntry(encoded); err != nil {
+			if err := opcodec.CheckEntry(encoded); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -103,7 +104,7 @@ func BenchmarkEntry(b *testing.B) {
 		var sets []op.Set
 		for b.Loop() {
 			sets = sets[:0]
-			entry, err := op.DecodeEntry(encoded)
+			entry, err := opcodec.DecodeEntry(encoded)
 			entry.Sets = &sets
 			for err == nil && entry.Len() > 0 {
 				_, err = entry.Next()

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 func TestLimitsNameTheFieldAndItsBound(t *testing.T) {
@@ -37,17 +39,17 @@ func TestLimitsNameTheFieldAndItsBound(t *testing.T) {
 		"empty key among many": {op.MGet{Keys: [][]byte{key, {}}}, "key", "1 to 32768"},
 		"pairs too large":      {op.MSet{Pairs: []op.Pair{{Key: key, Value: half}, {Key: key, Value: half}}}, "pairs", fmt.Sprint(op.MaxPayload)},
 		"no pairs":             {op.MSet{}, "pairs", "1 to 1000"},
-		"once without a mark":  {op.Once{Key: key, TTL: 1, Txn: op.Txn{Then: []op.Op{op.Get{Key: key}}}}, "mark", "32"},
-		"once for ever":        {op.Once{Key: key, Mark: make([]byte, op.MarkSize)}, "ttl", "between 1 and"},
-		"once of no key":       {op.Once{}, "key", "1 to 32768"},
-		"once of nothing":      {op.Once{Key: key, Mark: make([]byte, op.MarkSize), TTL: 1}, "txn", "neither"},
-		"once with an id":      {op.Once{Key: key, Mark: make([]byte, op.MarkSize), TTL: 1, Txn: op.Txn{ID: make([]byte, op.TxnIDSize)}}, "id", "one group"},
-		"once of its own key":  {op.Once{Key: key, Mark: make([]byte, op.MarkSize), TTL: 1, Txn: op.Txn{Then: []op.Op{op.Get{Key: key}}}}, "key", "part of"},
+		"once without a mark":  {txnop.Once{Key: key, TTL: 1, Txn: txnop.Txn{Then: []op.Op{op.Get{Key: key}}}}, "mark", "32"},
+		"once for ever":        {txnop.Once{Key: key, Mark: make([]byte, txnop.MarkSize)}, "ttl", "between 1 and"},
+		"once of no key":       {txnop.Once{}, "key", "1 to 32768"},
+		"once of nothing":      {txnop.Once{Key: key, Mark: make([]byte, txnop.MarkSize), TTL: 1}, "txn", "neither"},
+		"once with an id":      {txnop.Once{Key: key, Mark: make([]byte, txnop.MarkSize), TTL: 1, Txn: txnop.Txn{ID: make([]byte, op.TxnIDSize)}}, "id", "one group"},
+		"once of its own key":  {txnop.Once{Key: key, Mark: make([]byte, txnop.MarkSize), TTL: 1, Txn: txnop.Txn{Then: []op.Op{op.Get{Key: key}}}}, "key", "part of"},
 		"no cursor":            {op.Scan{Limit: 1}, "cursor", "2 to"},
 		"cursor past the end":  {op.Scan{Cursor: op.ScanCursor(op.Slots, nil), Limit: 1}, "cursor", "4095"},
 		"range backwards":      {op.Scan{Cursor: op.ScanCursor(5, nil), Last: 4, Limit: 1}, "last", "4095"},
 		"page of nothing":      {op.Scan{Cursor: op.ScanCursor(5, nil), Last: 5}, "limit", "1000"},
-		"max-bytes too small":  {op.Configure{}, "max-bytes", fmt.Sprint(op.MinMaxBytes)},
+		"max-bytes too small":  {groupop.Configure{}, "max-bytes", fmt.Sprint(op.MinMaxBytes)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			limits := op.Limits{MaxValue: 10}

@@ -27,7 +27,7 @@ type Entry struct {
 	// SeriesSets is the same for the operations of a Series that set a client's key. It may be the same memory.
 	SeriesSets *[]Set
 
-	ops   reader
+	ops   Decoder
 	count int
 }
 
@@ -35,17 +35,17 @@ type Entry struct {
 func (d *Decoders) Entry(b []byte) (Entry, error) {
 	r := d.reader(b)
 	fields := r.array("entry")
-	switch format := r.uint("format"); {
+	switch format := r.Uint("format"); {
 	case r.err != nil:
 	case format == entryFormat && fields == 4:
 	case format == markedFormat && fields == 5:
-		if marks := r.bytes("marks"); len(marks)%2 != 0 {
-			r.fail("entry: marks of %d bytes", len(marks))
+		if marks := r.Bytes("marks"); len(marks)%2 != 0 {
+			r.Fail("entry: marks of %d bytes", len(marks))
 		}
 	default:
-		r.fail("entry: format %d with %d fields; this program knows formats %d and %d", format, fields, entryFormat, markedFormat)
+		r.Fail("entry: format %d with %d fields; this program knows formats %d and %d", format, fields, entryFormat, markedFormat)
 	}
-	e := Entry{Time: r.int("time"), Touches: r.keys()}
+	e := Entry{Time: r.Int("time"), Touches: r.keys()}
 	e.count = r.array("commands")
 	e.ops = r
 	if e.count == 0 {
@@ -166,12 +166,12 @@ func (eb *EntryBuilder) buildInPlace(time int64, touches [][]byte) []byte {
 // appendHead appends all that stands before the commands.
 func (eb *EntryBuilder) appendHead(b []byte, time int64, touches [][]byte) []byte {
 	if eb.unmarked || eb.count == 0 {
-		b = appendUint(appendArray(b, 4), entryFormat)
+		b = AppendUint(AppendArray(b, 4), entryFormat)
 	} else {
-		b = appendBytes(appendUint(appendArray(b, 5), markedFormat), eb.marks)
+		b = AppendBytes(AppendUint(AppendArray(b, 5), markedFormat), eb.marks)
 	}
-	b = appendInt(b, time)
-	b = appendKeys(b, touches)
+	b = AppendInt(b, time)
+	b = AppendKeys(b, touches)
 	b = append(b, mpArray32)
 	return binary.BigEndian.AppendUint32(b, uint32(eb.count))
 }

@@ -14,28 +14,28 @@ import (
 // text strings where byte strings are expected, as other languages' libraries send.
 
 const (
-	mpNil     = 0xc0
-	mpFalse   = 0xc2
-	mpTrue    = 0xc3
-	mpBin8    = 0xc4
-	mpBin16   = 0xc5
-	mpBin32   = 0xc6
-	mpUint8   = 0xcc
-	mpUint16  = 0xcd
-	mpUint32  = 0xce
-	mpUint64  = 0xcf
-	mpInt8    = 0xd0
-	mpInt16   = 0xd1
-	mpInt32   = 0xd2
-	mpInt64   = 0xd3
-	mpStr8    = 0xd9
-	mpStr16   = 0xda
-	mpStr32   = 0xdb
-	mpArray16 = 0xdc
-	mpArray32 = 0xdd
+	EncodedNil = 0xc0
+	mpFalse    = 0xc2
+	mpTrue     = 0xc3
+	mpBin8     = 0xc4
+	mpBin16    = 0xc5
+	mpBin32    = 0xc6
+	mpUint8    = 0xcc
+	mpUint16   = 0xcd
+	mpUint32   = 0xce
+	mpUint64   = 0xcf
+	mpInt8     = 0xd0
+	mpInt16    = 0xd1
+	mpInt32    = 0xd2
+	mpInt64    = 0xd3
+	mpStr8     = 0xd9
+	mpStr16    = 0xda
+	mpStr32    = 0xdb
+	mpArray16  = 0xdc
+	mpArray32  = 0xdd
 )
 
-func appendArray(b []byte, n int) []byte {
+func AppendArray(b []byte, n int) []byte {
 	switch {
 	case n < 16:
 		return append(b, 0x90|byte(n))
@@ -46,7 +46,7 @@ func appendArray(b []byte, n int) []byte {
 	}
 }
 
-func appendUint(b []byte, v uint64) []byte {
+func AppendUint(b []byte, v uint64) []byte {
 	switch {
 	case v < 128:
 		return append(b, byte(v))
@@ -61,10 +61,10 @@ func appendUint(b []byte, v uint64) []byte {
 	}
 }
 
-func appendInt(b []byte, v int64) []byte {
+func AppendInt(b []byte, v int64) []byte {
 	switch {
 	case v >= 0:
-		return appendUint(b, uint64(v))
+		return AppendUint(b, uint64(v))
 	case v >= -32:
 		return append(b, byte(v))
 	case v >= math.MinInt8:
@@ -78,14 +78,14 @@ func appendInt(b []byte, v int64) []byte {
 	}
 }
 
-func appendBool(b []byte, v bool) []byte {
+func AppendBool(b []byte, v bool) []byte {
 	if v {
 		return append(b, mpTrue)
 	}
 	return append(b, mpFalse)
 }
 
-func appendBytes(b, v []byte) []byte {
+func AppendBytes(b, v []byte) []byte {
 	switch n := len(v); {
 	case n <= math.MaxUint8:
 		b = append(b, mpBin8, byte(n))
@@ -97,7 +97,7 @@ func appendBytes(b, v []byte) []byte {
 	return longcopy.Append(b, v)
 }
 
-func appendString(b []byte, s string) []byte {
+func AppendString(b []byte, s string) []byte {
 	switch n := len(s); {
 	case n < 32:
 		b = append(b, 0xa0|byte(n))
@@ -111,19 +111,19 @@ func appendString(b []byte, s string) []byte {
 	return append(b, s...)
 }
 
-// appendList appends an array. appendTo appends an element.
-func appendList[T any](b []byte, list []T, appendTo func([]byte, T) []byte) []byte {
-	b = appendArray(b, len(list))
+// AppendList appends an array. appendTo appends an element.
+func AppendList[T any](b []byte, list []T, appendTo func([]byte, T) []byte) []byte {
+	b = AppendArray(b, len(list))
 	for _, v := range list {
 		b = appendTo(b, v)
 	}
 	return b
 }
 
-// reader decodes from b. Its first error sticks and makes every later read return
+// Decoder decodes from b. Its first error sticks and makes every later read return
 // zero, so a decoder reads all its fields and looks at err once. Slices it returns
 // alias b.
-type reader struct {
+type Decoder struct {
 	b        []byte
 	err      error
 	decoders *Decoders // nil unless b has operations
@@ -139,15 +139,15 @@ type reader struct {
 	seriesSets *[]Set // see Entry.SeriesSets
 }
 
-func newReader(b []byte) reader { return reader{b: b} }
+func NewDecoder(b []byte) Decoder { return Decoder{b: b} }
 
 // Err returns the first error.
-func (r *reader) Err() error { return r.err }
+func (r *Decoder) Err() error { return r.err }
 
 // More reports whether there is something left to read.
-func (r *reader) More() bool { return len(r.b) > 0 && r.err == nil }
+func (r *Decoder) More() bool { return len(r.b) > 0 && r.err == nil }
 
-func (r *reader) fail(format string, args ...any) {
+func (r *Decoder) Fail(format string, args ...any) {
 	if r.err == nil {
 		r.err = fmt.Errorf(format, args...)
 	}
@@ -156,7 +156,7 @@ func (r *reader) fail(format string, args ...any) {
 
 // take returns the next n bytes; n is checked against what is there, so a length
 // read from the wire never leads to an allocation. After a failure nothing is there.
-func (r *reader) take(n uint64) []byte {
+func (r *Decoder) take(n uint64) []byte {
 	if n > uint64(len(r.b)) {
 		r.truncated(n)
 		return nil
@@ -166,12 +166,12 @@ func (r *reader) take(n uint64) []byte {
 	return v
 }
 
-func (r *reader) truncated(n uint64) { r.fail("truncated: %d bytes wanted, %d left", n, len(r.b)) }
+func (r *Decoder) truncated(n uint64) { r.Fail("truncated: %d bytes wanted, %d left", n, len(r.b)) }
 
-func (r *reader) tag() byte {
+func (r *Decoder) tag() byte {
 	if len(r.b) == 0 {
 		r.truncated(1)
-		return mpNil
+		return EncodedNil
 	}
 	t := r.b[0]
 	r.b = r.b[1:]
@@ -179,7 +179,7 @@ func (r *reader) tag() byte {
 }
 
 // big returns an n-byte big-endian unsigned integer, n being 1, 2, 4 or 8.
-func (r *reader) big(n uint64) uint64 {
+func (r *Decoder) big(n uint64) uint64 {
 	v := r.take(n)
 	switch len(v) {
 	case 1:
@@ -194,7 +194,7 @@ func (r *reader) big(n uint64) uint64 {
 	return 0
 }
 
-func (r *reader) uint(field string) uint64 {
+func (r *Decoder) Uint(field string) uint64 {
 	if len(r.b) > 0 && r.b[0] < 0x80 {
 		v := r.b[0]
 		r.b = r.b[1:]
@@ -215,23 +215,23 @@ func (r *reader) uint(field string) uint64 {
 	}
 	v, negative := r.integer(field)
 	if negative {
-		r.fail("%s: negative number where an unsigned one belongs", field)
+		r.Fail("%s: negative number where an unsigned one belongs", field)
 		return 0
 	}
 	return v
 }
 
-func (r *reader) int(field string) int64 {
+func (r *Decoder) Int(field string) int64 {
 	v, negative := r.integer(field)
 	if !negative && v > math.MaxInt64 {
-		r.fail("%s: %d is over the limit of a signed 64-bit number", field, v)
+		r.Fail("%s: %d is over the limit of a signed 64-bit number", field, v)
 		return 0
 	}
 	return int64(v)
 }
 
 // integer returns the two's complement bits of the next integer.
-func (r *reader) integer(field string) (bits uint64, negative bool) {
+func (r *Decoder) integer(field string) (bits uint64, negative bool) {
 	t := r.tag()
 	switch {
 	case r.err != nil:
@@ -248,34 +248,34 @@ func (r *reader) integer(field string) (bits uint64, negative bool) {
 		v := int64(r.big(n)<<shift) >> shift
 		return uint64(v), v < 0
 	}
-	r.fail("%s: type byte 0x%02x is no integer", field, t)
+	r.Fail("%s: type byte 0x%02x is no integer", field, t)
 	return 0, false
 }
 
-func (r *reader) bool(field string) bool {
+func (r *Decoder) Bool(field string) bool {
 	switch t := r.tag(); t {
 	case mpTrue:
 		return true
 	case mpFalse:
 		return false
 	default:
-		r.fail("%s: type byte 0x%02x is no boolean", field, t)
+		r.Fail("%s: type byte 0x%02x is no boolean", field, t)
 		return false
 	}
 }
 
-// null reports whether nil comes next, and takes it.
-func (r *reader) null() bool {
-	if r.err != nil || len(r.b) == 0 || r.b[0] != mpNil {
+// Null reports whether nil comes next, and takes it.
+func (r *Decoder) Null() bool {
+	if r.err != nil || len(r.b) == 0 || r.b[0] != EncodedNil {
 		return false
 	}
 	r.b = r.b[1:]
 	return true
 }
 
-// bytes returns the next byte or text string, aliasing the input; never nil
+// Bytes returns the next byte or text string, aliasing the input; never nil
 // unless the reader failed.
-func (r *reader) bytes(field string) []byte {
+func (r *Decoder) Bytes(field string) []byte {
 	if b := r.b; len(b) > 1 && b[0] == mpBin8 && int(b[1]) <= len(b)-2 { // as most are
 		end := 2 + int(b[1])
 		r.b = b[end:]
@@ -292,13 +292,13 @@ func (r *reader) bytes(field string) []byte {
 	case t >= mpStr8 && t <= mpStr32:
 		return r.take(r.big(1 << (t - mpStr8)))
 	}
-	r.fail("%s: type byte 0x%02x is no byte string", field, t)
+	r.Fail("%s: type byte 0x%02x is no byte string", field, t)
 	return nil
 }
 
 // array returns the number of elements that follow. Every element takes at least
 // a byte, so a count over what is left is refused here, before anybody allocates.
-func (r *reader) array(field string) int {
+func (r *Decoder) array(field string) int {
 	t := r.tag()
 	var n uint64
 	switch {
@@ -311,54 +311,54 @@ func (r *reader) array(field string) int {
 	case t == mpArray32:
 		n = r.big(4)
 	default:
-		r.fail("%s: type byte 0x%02x is no array", field, t)
+		r.Fail("%s: type byte 0x%02x is no array", field, t)
 		return 0
 	}
 	if n > uint64(len(r.b)) {
-		r.fail("%s: %d elements announced, %d bytes left", field, n, len(r.b))
+		r.Fail("%s: %d elements announced, %d bytes left", field, n, len(r.b))
 		return 0
 	}
 	return int(n)
 }
 
-// tuple reads the head of an array that has want elements, 15 at most.
-func (r *reader) tuple(field string, want int) {
+// Tuple reads the head of an array that has want elements, 15 at most.
+func (r *Decoder) Tuple(field string, want int) {
 	if len(r.b) > want && r.b[0] == 0x90|byte(want) { // as most are
 		r.b = r.b[1:]
 		return
 	}
 	if n := r.array(field); n != want {
-		r.fail("%s: %d elements, want %d", field, n, want)
+		r.Fail("%s: %d elements, want %d", field, n, want)
 	}
 }
 
-// wrapped reports whether an array follows. A field in an array of its own says one thing more than the bare field.
-func (r *reader) wrapped() bool { return len(r.b) > 0 && r.b[0]&0xf0 == 0x90 }
+// Wrapped reports whether an array follows. A field in an array of its own says one thing more than the bare field.
+func (r *Decoder) Wrapped() bool { return len(r.b) > 0 && r.b[0]&0xf0 == 0x90 }
 
-// list is array for a list that has at most most elements.
-func (r *reader) list(field string, most int) int {
+// List is array for a list that has at most most elements.
+func (r *Decoder) List(field string, most int) int {
 	n := r.array(field)
 	if n > most {
-		r.fail("%s: there are %d; the limit is %d", field, n, most)
+		r.Fail("%s: there are %d; the limit is %d", field, n, most)
 		return 0
 	}
 	return n
 }
 
 // pairs is list for an array that has keys and their values in turn. It returns the number of keys.
-func (r *reader) pairs(field string, most int) int {
+func (r *Decoder) pairs(field string, most int) int {
 	n := r.array(field)
 	if n%2 != 0 || n > 2*most {
-		r.fail("%s: %d elements; an even number up to %d belongs here", field, n, 2*most)
+		r.Fail("%s: %d elements; an even number up to %d belongs here", field, n, 2*most)
 		return 0
 	}
 	return n / 2
 }
 
 // done reports the first error, or one for bytes that nobody read.
-func (r *reader) done() error {
+func (r *Decoder) done() error {
 	if r.err == nil && len(r.b) > 0 {
-		r.fail("%d bytes follow the last field", len(r.b))
+		r.Fail("%d bytes follow the last field", len(r.b))
 	}
 	return r.err
 }

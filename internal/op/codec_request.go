@@ -57,7 +57,7 @@ type Request struct {
 	By string
 	// Owner is whose sessions the request may use, or 0 for all. It is not sent.
 	Owner uint64
-	// Untrusted is set for a [Fenced] operation with Since, from a user who may not take the lock. It is not sent.
+	// Untrusted is set for a txnop.Fenced operation with Since, from a user who may not take the lock. It is not sent.
 	Untrusted bool
 	// NoWait refuses a write that would have to wait for a reservation. It is not sent.
 	NoWait bool
@@ -76,14 +76,14 @@ func (req *Request) Command() Command {
 // AppendTo appends the encoded request, from Raw if it is there, else from the
 // command's fields.
 func (req *Request) AppendTo(b []byte) []byte {
-	b = appendArray(b, 4)
-	b = appendUint(b, req.Epoch)
+	b = AppendArray(b, 4)
+	b = AppendUint(b, req.Epoch)
 	level := uint64(req.Level)
 	if req.NoTouch {
 		level |= noTouchBit
 	}
-	b = appendUint(b, level)
-	b = appendUint(b, req.Bound)
+	b = AppendUint(b, level)
+	b = AppendUint(b, req.Bound)
 	if req.Raw != nil {
 		return append(b, req.Raw...)
 	}
@@ -94,17 +94,17 @@ func (req *Request) AppendTo(b []byte) []byte {
 func (d *Decoders) Request(b []byte) (Request, error) {
 	r := d.reader(b)
 	r.request = true
-	r.tuple("request", 4)
+	r.Tuple("request", 4)
 	var req Request
-	req.Epoch = r.uint("epoch")
-	level := r.uint("level")
+	req.Epoch = r.Uint("epoch")
+	level := r.Uint("level")
 	req.NoTouch = level&noTouchBit != 0
 	level &^= noTouchBit
 	if level > uint64(Fallback) {
-		r.fail("level: %d is no read level", level)
+		r.Fail("level: %d is no read level", level)
 	}
 	req.Level = Level(level)
-	req.Bound = r.uint("bound")
+	req.Bound = r.Uint("bound")
 	req.Raw = r.b
 	c := r.command(nil)
 	req.Session, req.Sequence, req.Acknowledged, req.Op = c.Session, c.Sequence, c.Acknowledged, c.Op

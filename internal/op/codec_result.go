@@ -41,44 +41,44 @@ func (res *Result) AppendTo(b []byte) []byte {
 	b = append(b, 0)
 	n, end := 0, len(b) // of the fields up to the last that is not zero
 	if res.Err == nil {
-		b = append(b, mpNil)
+		b = append(b, EncodedNil)
 	} else {
 		b = res.Err.appendTo(b)
 		n, end = 1, len(b)
 	}
-	if b = appendUint(b, res.Index); res.Index != 0 {
+	if b = AppendUint(b, res.Index); res.Index != 0 {
 		n, end = 2, len(b)
 	}
-	if b = appendBool(b, res.Unmet); res.Unmet {
+	if b = AppendBool(b, res.Unmet); res.Unmet {
 		n, end = 3, len(b)
 	}
-	if b = appendUint(b, res.Version); res.Version != 0 {
+	if b = AppendUint(b, res.Version); res.Version != 0 {
 		n, end = 4, len(b)
 	}
-	if b = appendBool(b, res.Found); res.Found {
+	if b = AppendBool(b, res.Found); res.Found {
 		n, end = 5, len(b)
 	}
-	if b = appendBytes(b, res.Value); len(res.Value) > 0 {
+	if b = AppendBytes(b, res.Value); len(res.Value) > 0 {
 		n, end = 6, len(b)
 	}
-	if b = appendInt(b, res.TTL); res.TTL != 0 {
+	if b = AppendInt(b, res.TTL); res.TTL != 0 {
 		n, end = 7, len(b)
 	}
-	if b = appendInt(b, res.Number); res.Number != 0 {
+	if b = AppendInt(b, res.Number); res.Number != 0 {
 		n, end = 8, len(b)
 	}
-	b = appendArray(b, len(res.Items))
+	b = AppendArray(b, len(res.Items))
 	for i := range res.Items {
 		b = res.Items[i].appendTo(b)
 		n, end = 9, len(b)
 	}
-	if b = appendBytes(b, res.Next); len(res.Next) > 0 {
+	if b = AppendBytes(b, res.Next); len(res.Next) > 0 {
 		n, end = 10, len(b)
 	}
-	if b = appendBytes(b, res.Detail); len(res.Detail) > 0 {
+	if b = AppendBytes(b, res.Detail); len(res.Detail) > 0 {
 		n, end = 11, len(b)
 	}
-	b = appendArray(b, len(res.Results))
+	b = AppendArray(b, len(res.Results))
 	for i := range res.Results {
 		b = res.Results[i].AppendTo(b)
 		n, end = 12, len(b)
@@ -100,56 +100,56 @@ func (res *Result) Payload() int {
 }
 
 func (it *Item) appendTo(b []byte) []byte {
-	b = appendArray(b, 5)
-	b = appendBytes(b, it.Key)
-	b = appendUint(b, it.Version)
-	b = appendBool(b, it.Found)
-	b = appendBytes(b, it.Value)
-	return appendInt(b, it.TTL)
+	b = AppendArray(b, 5)
+	b = AppendBytes(b, it.Key)
+	b = AppendUint(b, it.Version)
+	b = AppendBool(b, it.Found)
+	b = AppendBytes(b, it.Value)
+	return AppendInt(b, it.TTL)
 }
 
 // DecodeResult returns the result that b holds. It aliases b.
 func DecodeResult(b []byte) (Result, error) {
-	r := reader{b: b}
+	r := Decoder{b: b}
 	res := r.result(true)
 	return res, r.done()
 }
 
 // result reads a result; one inside another holds no further ones.
-func (r *reader) result(outer bool) (res Result) {
+func (r *Decoder) result(outer bool) (res Result) {
 	n := r.array("result")
 	if n > 12 || n > 11 && !outer {
-		r.fail("result: %d fields are too many", n)
+		r.Fail("result: %d fields are too many", n)
 		return Result{}
 	}
 	for i := range n {
 		switch i { // see the array at Result
 		case 0:
-			if !r.null() {
+			if !r.Null() {
 				res.Err = r.opError()
 			}
 		case 1:
-			res.Index = r.uint("index")
+			res.Index = r.Uint("index")
 		case 2:
-			res.Unmet = r.bool("unmet")
+			res.Unmet = r.Bool("unmet")
 		case 3:
-			res.Version = r.uint("version")
+			res.Version = r.Uint("version")
 		case 4:
-			res.Found = r.bool("found")
+			res.Found = r.Bool("found")
 		case 5:
-			if value := r.bytes("value"); len(value) > 0 { // an empty one is nil, as it is if no field follows
+			if value := r.Bytes("value"); len(value) > 0 { // an empty one is nil, as it is if no field follows
 				res.Value = value
 			}
 		case 6:
-			res.TTL = r.int("ttl")
+			res.TTL = r.Int("ttl")
 		case 7:
-			res.Number = r.int("number")
+			res.Number = r.Int("number")
 		case 8:
 			res.Items = r.items()
 		case 9:
-			res.Next = r.bytes("next")
+			res.Next = r.Bytes("next")
 		case 10:
-			res.Detail = r.bytes("detail")
+			res.Detail = r.Bytes("detail")
 		case 11:
 			res.Results = r.results()
 		}
@@ -158,8 +158,8 @@ func (r *reader) result(outer bool) (res Result) {
 }
 
 // results reads those of a transaction's operations.
-func (r *reader) results() (results []Result) {
-	n := r.list("results", maxTxnList)
+func (r *Decoder) results() (results []Result) {
+	n := r.List("results", MaxTxnList)
 	results = slices.Grow(results, min(n, MaxTxnCommands)) // a damaged count must not cost much memory
 	for ; n > 0 && r.err == nil; n-- {
 		if len(results) == MaxTxnCommands {
@@ -170,18 +170,18 @@ func (r *reader) results() (results []Result) {
 	return results
 }
 
-func (r *reader) items() []Item {
+func (r *Decoder) items() []Item {
 	const least = 6 // bytes of an item
-	n := r.list("items", len(r.b)/least)
+	n := r.List("items", len(r.b)/least)
 	if n == 0 {
 		return nil
 	}
 	items := make([]Item, n)
 	for i := range items {
-		r.tuple("item", 5)
+		r.Tuple("item", 5)
 		items[i] = Item{
-			Key: r.bytes("item.key"), Version: r.uint("item.version"), Found: r.bool("item.found"),
-			Value: r.bytes("item.value"), TTL: r.int("item.ttl"),
+			Key: r.Bytes("item.key"), Version: r.Uint("item.version"), Found: r.Bool("item.found"),
+			Value: r.Bytes("item.value"), TTL: r.Int("item.ttl"),
 		}
 	}
 	return items

@@ -36,7 +36,7 @@ func answerOf(a collection.Answer, version uint64, v Reader) Result {
 
 // answerWithin encodes an answer, unless it has more than limit bytes.
 func answerWithin(limit int, a collection.Answer, version uint64, v Reader) Result {
-	size := bytesOf(a.List) + len(a.Value)
+	size := BytesOf(a.List) + len(a.Value)
 	if large, ok := a.Err.(interface{ Size() int }); ok { // the command has only counted the bytes
 		size, limit = large.Size(), MaxPayload
 	} else if a.Err != nil {
@@ -45,7 +45,7 @@ func answerWithin(limit int, a collection.Answer, version uint64, v Reader) Resu
 	if size > limit {
 		return Fail(errAsksTooMuch(size, limit))
 	}
-	if err := reserveAnswer(v, size+len(a.List)*collection.ElementMemory); err != nil {
+	if err := ReserveAnswer(v, size+len(a.List)*collection.ElementMemory); err != nil {
 		return Fail(err)
 	}
 	res := Result{Found: a.Found, Number: a.Number, Value: a.Value, Version: version}
@@ -53,13 +53,13 @@ func answerWithin(limit int, a collection.Answer, version uint64, v Reader) Resu
 		res.Value = bytes.Clone(a.Value)
 	}
 	if a.Shape != collection.Number {
-		b := make([]byte, 0, bytesOf(a.List)+listHeads(a.List))
-		res.Detail = appendArray(append(b, byte(a.Shape)), len(a.List))
+		b := make([]byte, 0, BytesOf(a.List)+listHeads(a.List))
+		res.Detail = AppendArray(append(b, byte(a.Shape)), len(a.List))
 		for _, e := range a.List {
 			if e == nil {
-				res.Detail = append(res.Detail, mpNil)
+				res.Detail = append(res.Detail, EncodedNil)
 			} else {
-				res.Detail = appendBytes(res.Detail, e)
+				res.Detail = AppendBytes(res.Detail, e)
 			}
 		}
 	}
@@ -74,7 +74,7 @@ func errAsksTooMuch(size, limit int) *Error {
 	return Invalid("args", "ask for %d bytes; an answer has %d at most. Ask for a part", size, limit)
 }
 
-// maxShape is the greatest number of a shape. Documents, such as [Stages], begin with a greater one.
+// maxShape is the greatest number of a shape. Documents, such as clusterop.Stages, begin with a greater one.
 const maxShape = 0x7f
 
 // Elements returns the answer of a command on elements.
@@ -95,13 +95,13 @@ func (res *Result) ElementsHere() (a collection.Answer, err *Error) {
 		return a, res.Err
 	}
 	a.Shape = collection.Shape(res.Detail[0])
-	r := newReader(res.Detail[1:])
-	if n := r.list("list", len(res.Detail)); n > 0 {
+	r := NewDecoder(res.Detail[1:])
+	if n := r.List("list", len(res.Detail)); n > 0 {
 		a.List = make([][]byte, n)
 	}
 	for i := range a.List {
-		if !r.null() {
-			a.List[i] = r.bytes("element")
+		if !r.Null() {
+			a.List[i] = r.Bytes("element")
 		}
 	}
 	if bad := r.done(); bad != nil {

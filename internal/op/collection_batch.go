@@ -7,7 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
-// With the setting Compact, neighbours in a [Series] that write to one collection form a batch. Its commands run one after the other on
+// With the setting Compact, neighbours in a txnop.Series that write to one collection form a batch. Its commands run one after the other on
 // copies of the root and of the changed pages. Then each of these records is stored once. No record changes before that.
 //
 // A batch gives the answers, pages and events that its commands would give alone. It ends in front of any command that needs more: one that
@@ -36,9 +36,9 @@ type elementBatch struct {
 	changes   uint64 // commands that have changed the collection
 }
 
-// applyBatch applies the first operations as a batch, and appends their results. It appends none if they are no batch. The batch ends
+// ApplyBatch applies the first operations as a batch, and appends their results. It appends none if they are no batch. The batch ends
 // when its results have more than answerBytes.
-func applyBatch(s State, ops []Op, results []Result, answerBytes int) []Result {
+func ApplyBatch(s State, ops []Op, results []Result, answerBytes int) []Result {
 	b, ok := openBatch(s, ops)
 	if !ok {
 		return results
@@ -76,7 +76,7 @@ func openBatch(s State, ops []Op) (b elementBatch, ok bool) {
 	}
 	w, slot := workspaceOf(s), s.SlotHash().SlotOf(key)
 	root, found := state.ReadRoot(slot, key, &w.root)
-	if !found || !root.isCollection() || len(root.Value) < treeHead || len(root.Value) > batchRootBytes {
+	if !found || !root.isCollection() || len(root.Value) < TreeHead || len(root.Value) > batchRootBytes {
 		return b, false
 	}
 	_, id, _ := splitRoot(root.Value)
@@ -99,7 +99,7 @@ func sharedKey(ops []Op) (key []byte, shared bool) {
 
 // hasQuota reports whether each write to a key must be checked against the stored bytes of its prefix.
 func hasQuota(s State, key []byte) bool {
-	q, ok := ruled(s)
+	q, ok := QuotasOf(s)
 	if !ok {
 		return false
 	}

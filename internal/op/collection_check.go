@@ -23,7 +23,7 @@ func checkCommand(verb *collection.Verb, name []byte, args [][]byte, writes bool
 	if len(args) > MaxArguments {
 		return Invalid("args", "are %d; the limit is %d. Send several commands", len(args), MaxArguments)
 	}
-	if n := bytesOf(args); n > MaxValueLimit && !l.TakesLongValues() {
+	if n := BytesOf(args); n > MaxValueLimit && !l.TakesLongValues() {
 		return Invalid("args", "have %d bytes; the limit is %d. Send several commands", n, MaxValueLimit)
 	}
 	if err := checkArguments(verb, args, l); err != nil {
@@ -40,7 +40,7 @@ func checkArguments(verb *collection.Verb, args [][]byte, l Limits) *Error {
 	if err := verb.CheckNamesWithin(args, max(l.MaxElement(), MaxValueLimit)); err != nil {
 		return Invalid("args", "%v", err)
 	}
-	n := bytesOf(args)
+	n := BytesOf(args)
 	if n <= l.MaxValue {
 		return nil
 	}

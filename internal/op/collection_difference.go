@@ -51,7 +51,7 @@ func (e EarlierState) over(v View) func(key []byte) (Record, bool) {
 
 func (e EarlierState) pageNumbers() (numbers []uint64) {
 	for _, key := range slices.Sorted(maps.Keys(e.Pages)) {
-		number, _ := binary.Uvarint([]byte(key[min(attachedHead+8, len(key)):]))
+		number, _ := binary.Uvarint([]byte(key[min(AttachedHead+8, len(key)):]))
 		numbers = append(numbers, number)
 	}
 	return numbers

@@ -21,10 +21,10 @@ const (
 )
 
 func (r Record) label() tree.Label {
-	if !r.isCollection() || len(r.Value) < treeHead {
+	if !r.isCollection() || len(r.Value) < TreeHead {
 		return tree.Label{}
 	}
-	return tree.LabelOf(r.Value[treeHead:])
+	return tree.LabelOf(r.Value[TreeHead:])
 }
 
 // EndsWithFields reports whether r is a hash with two deadlines.
@@ -33,13 +33,13 @@ func (r Record) EndsWithFields() bool { return r.label()[labelLastField] != 0 }
 // FieldsMayExpire reports whether the root of a collection is that of a hash with a deadline in some field. It reads no page, so it is
 // also true of a hash that was last written before the setting DensePages.
 func FieldsMayExpire(root []byte) bool {
-	return len(root) > treeHead && collection.Type(root[0]) == collection.Hash && tree.Unflagged(root[treeHead:])
+	return len(root) > TreeHead && collection.Type(root[0]) == collection.Hash && tree.Unflagged(root[TreeHead:])
 }
 
 // FirstFieldDeadline returns the earliest deadline among the fields of the hash at key, even if it has passed. root is the record there.
 // The result is 0 if no field has a deadline, or root is no hash.
 func FirstFieldDeadline(v View, key []byte, root Record) int64 {
-	if !root.isCollection() || len(root.Value) < treeHead || collection.Type(root.Value[0]) != collection.Hash {
+	if !root.isCollection() || len(root.Value) < TreeHead || collection.Type(root.Value[0]) != collection.Hash {
 		return 0
 	}
 	t, _ := openTree(root, &pages{lookup: v.Lookup, slot: v.SlotHash().SlotOf(key)})
@@ -65,7 +65,7 @@ func (r Record) WithOwnDeadline(deadline int64) Record {
 }
 
 func (r Record) withDeadlines(own, lastField int64) Record {
-	r.Value = tree.AppendLabeled(slices.Clip(r.Value[:treeHead]), r.Value[treeHead:], tree.Label{labelOwn: own, labelLastField: lastField})
+	r.Value = tree.AppendLabeled(slices.Clip(r.Value[:TreeHead]), r.Value[TreeHead:], tree.Label{labelOwn: own, labelLastField: lastField})
 	r.Deadline = min(cmp.Or(own, lastField), lastField)
 	return r
 }
@@ -92,8 +92,8 @@ func (t *treeRecord) record(call *collection.Call, own int64) Record {
 	return next
 }
 
-// shiftCollection adds so many ms to the times in a collection. It changes the root in next, and returns the changes of its pages.
-func shiftCollection(next *Record, old Record, slot uint16, by int64, lookup func(key []byte) (Record, bool)) (effects []Effect) {
+// ShiftCollection adds so many ms to the times in a collection. It changes the root in next, and returns the changes of its pages.
+func ShiftCollection(next *Record, old Record, slot uint16, by int64, lookup func(key []byte) (Record, bool)) (effects []Effect) {
 	p := pages{lookup: lookup, slot: slot}
 	t, ok := openTree(old, &p)
 	if !ok {

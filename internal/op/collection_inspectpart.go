@@ -20,12 +20,12 @@ func (InspectPart) NumSlots() int            { return 1 }
 func (o InspectPart) KeyAt(Hash, int) []byte { return o.Key }
 
 func (o InspectPart) Check(l Limits) *Error {
-	return cmp.Or(l.CheckKey(o.Key), checkAtLeast("from", o.From, 0))
+	return cmp.Or(l.CheckKey(o.Key), CheckAtLeast("from", o.From, 0))
 }
 
-func (o InspectPart) AppendTo(b []byte) []byte { return appendInt(appendBytes(b, o.Key), o.From) }
+func (o InspectPart) AppendTo(b []byte) []byte { return AppendInt(AppendBytes(b, o.Key), o.From) }
 
-func (r *reader) inspectPart() Op { return InspectPart{Key: r.bytes("key"), From: r.int("from")} }
+func (r *Decoder) inspectPart() Op { return InspectPart{Key: r.Bytes("key"), From: r.Int("from")} }
 
 func (o InspectPart) Read(v View) Result {
 	rec, found := v.Lookup(o.Key)

@@ -47,7 +47,7 @@ func (p *pages) readFrom(v Reader) {
 // key returns the key of a page. It is valid until the next call.
 func (p *pages) key(number uint64) []byte {
 	if p.lastKey == nil {
-		p.lastKey = make([]byte, 0, attachedHead+8+binary.MaxVarintLen64)
+		p.lastKey = make([]byte, 0, AttachedHead+8+binary.MaxVarintLen64)
 	}
 	return binary.AppendUvarint(binary.BigEndian.AppendUint64(appendAttachedHead(p.lastKey, p.slot, PageKind), p.id), number)
 }

@@ -84,8 +84,8 @@ func checkDelivery(name []byte) *Error {
 	return nil
 }
 
-func (o Pop) AppendTo(b []byte) []byte { return appendBytes(o.Element.AppendTo(b), o.Delivery) }
-func (r *reader) pop() Op              { return Pop{r.element().(Element), r.bytes("delivery")} }
+func (o Pop) AppendTo(b []byte) []byte { return AppendBytes(o.Element.AppendTo(b), o.Delivery) }
+func (r *Decoder) pop() Op             { return Pop{r.element().(Element), r.Bytes("delivery")} }
 
 func (o Pop) Apply(s State) Result {
 	before, _ := s.Peek(o.Key)
@@ -135,16 +135,16 @@ type delivery struct {
 
 // encode returns the time, big-endian, and then the rest.
 func (d delivery) encode() []byte {
-	return d.back.AppendTo(appendInt(binary.BigEndian.AppendUint64(nil, uint64(d.due)), d.ends))
+	return d.back.AppendTo(AppendInt(binary.BigEndian.AppendUint64(nil, uint64(d.due)), d.ends))
 }
 
 func decodeDelivery(b []byte) (d delivery, ok bool) {
 	if len(b) < 8 {
 		return d, false
 	}
-	r := newReader(b[8:])
+	r := NewDecoder(b[8:])
 	r.stored = true
-	d.due, d.ends = DeliveryDue(b), r.int("ends")
+	d.due, d.ends = DeliveryDue(b), r.Int("ends")
 	d.back, ok = r.element().(Element)
 	return d, ok && r.done() == nil
 }
@@ -170,10 +170,10 @@ func (o Requeue) Source() DeliverySource { return DeliverySource(o.Delivery[:8])
 // RequeueOf returns the operation for a delivery. ok is false if it is damaged.
 func RequeueOf(key, value []byte) (o Requeue, ok bool) {
 	d, ok := decodeDelivery(value)
-	if !ok || len(key) != attachedHead+DeliverySize {
+	if !ok || len(key) != AttachedHead+DeliverySize {
 		return o, false
 	}
-	return Requeue{Key: bytes.Clone(d.back.Key), Delivery: bytes.Clone(key[attachedHead:])}, true
+	return Requeue{Key: bytes.Clone(d.back.Key), Delivery: bytes.Clone(key[AttachedHead:])}, true
 }
 
 func (Requeue) Code() Code               { return CodeRequeue }
@@ -182,8 +182,8 @@ func (o Requeue) KeyAt(Hash, int) []byte { return o.Key }
 
 func (o Requeue) Check(l Limits) *Error { return cmp.Or(l.CheckKey(o.Key), checkDelivery(o.Delivery)) }
 
-func (o Requeue) AppendTo(b []byte) []byte { return appendBytes(appendBytes(b, o.Key), o.Delivery) }
-func (r *reader) requeue() Op              { return Requeue{Key: r.bytes("key"), Delivery: r.bytes("delivery")} }
+func (o Requeue) AppendTo(b []byte) []byte { return AppendBytes(AppendBytes(b, o.Key), o.Delivery) }
+func (r *Decoder) requeue() Op             { return Requeue{Key: r.Bytes("key"), Delivery: r.Bytes("delivery")} }
 
 func (o Requeue) Apply(s State) Result {
 	at := s.SlotHash().DeliveryKey(o.Key, o.Delivery)
@@ -216,8 +216,8 @@ func ConfirmsDeliveries(o Op) bool {
 	return ok && !slices.ContainsFunc(removal.Keys, func(key []byte) bool { return KindOf(key) != DeliveryKind })
 }
 
-// shiftDelivery returns the value of a delivery with so many ms added to its times.
-func shiftDelivery(value []byte, by int64) []byte {
+// ShiftDelivery returns the value of a delivery with so many ms added to its times.
+func ShiftDelivery(value []byte, by int64) []byte {
 	d, ok := decodeDelivery(value)
 	if !ok {
 		return value

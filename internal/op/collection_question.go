@@ -31,18 +31,18 @@ func (q *Question) bounded() bool { return q.Min != nil || q.Max != nil }
 
 // appendTo appends [name, [argument…], min, max].
 func (q *Question) appendTo(b []byte) []byte {
-	b = appendList(appendBytes(appendArray(b, 4), q.Name), q.Args, appendBytes)
+	b = AppendList(AppendBytes(AppendArray(b, 4), q.Name), q.Args, AppendBytes)
 	return appendBound(appendBound(b, q.Min), q.Max)
 }
 
-func (r *reader) question() *Question {
-	r.tuple("question", 4)
-	return &Question{Name: r.bytes("name"), Args: r.arguments(), Min: r.bound("min"), Max: r.bound("max")}
+func (r *Decoder) question() *Question {
+	r.Tuple("question", 4)
+	return &Question{Name: r.Bytes("name"), Args: r.arguments(), Min: r.bound("min"), Max: r.bound("max")}
 }
 
 // has reports whether the answer is as wanted. A key of another type has none.
 func (q *Question) has(v Reader, key, want []byte) bool {
-	res := Elements{Key: key, Name: q.Name, Args: q.Args}.read(v)
+	res := Elements{Key: key, Name: q.Name, Args: q.Args}.ReadKey(v)
 	a, err := res.Elements()
 	if err != nil || a.Shape != collection.Number && !a.Found {
 		return false

@@ -58,39 +58,39 @@ func (Rewrite) Code() Code               { return CodeRewrite }
 func (Rewrite) NumSlots() int            { return 1 }
 func (o Rewrite) KeyAt(Hash, int) []byte { return o.Key }
 
-func (o Rewrite) valueBytes() int {
+func (o Rewrite) ValueBytes() int {
 	n := len(o.Root.Middle)
 	for i := range o.Pages {
-		n += len(o.Pages[i].Middle) + partCost
+		n += len(o.Pages[i].Middle) + PartCost
 	}
 	return n
 }
 
 func (o Rewrite) Check(l Limits) *Error {
-	return cmp.Or(l.CheckKey(o.Key), CheckClientKey(o.Key), checkTTL(o.TTL), checkAtLeast("deadline", o.Deadline, 0))
+	return cmp.Or(l.CheckKey(o.Key), CheckClientKey(o.Key), checkTTL(o.TTL), CheckAtLeast("deadline", o.Deadline, 0))
 }
 
 func (o Rewrite) AppendTo(b []byte) []byte {
-	b = appendPatch(appendUint(appendBytes(b, o.Key), o.Base), o.Root)
-	return appendInt(appendInt(appendList(b, o.Pages, appendPatch), o.Deadline), o.TTL)
+	b = appendPatch(AppendUint(AppendBytes(b, o.Key), o.Base), o.Root)
+	return AppendInt(AppendInt(AppendList(b, o.Pages, appendPatch), o.Deadline), o.TTL)
 }
 
 func appendPatch(b []byte, p Patch) []byte {
-	return appendBytes(appendUint(appendUint(appendUint(appendArray(b, 4), p.Number), p.Head), p.Tail), p.Middle)
+	return AppendBytes(AppendUint(AppendUint(AppendUint(AppendArray(b, 4), p.Number), p.Head), p.Tail), p.Middle)
 }
 
-func (r *reader) rewrite() Op {
-	o := Rewrite{Key: r.bytes("key"), Base: r.uint("base"), Root: r.patch()}
-	for n := r.list("pages", maxEffects); n > 0 && r.err == nil; n-- {
+func (r *Decoder) rewrite() Op {
+	o := Rewrite{Key: r.Bytes("key"), Base: r.Uint("base"), Root: r.patch()}
+	for n := r.List("pages", MaxEffects); n > 0 && r.err == nil; n-- {
 		o.Pages = append(o.Pages, r.patch())
 	}
-	o.Deadline, o.TTL = r.int("deadline"), r.int("ttl")
+	o.Deadline, o.TTL = r.Int("deadline"), r.Int("ttl")
 	return o
 }
 
-func (r *reader) patch() Patch {
-	r.tuple("patch", 4)
-	return Patch{Number: r.uint("number"), Head: r.uint("head"), Tail: r.uint("tail"), Middle: r.bytes("middle")}
+func (r *Decoder) patch() Patch {
+	r.Tuple("patch", 4)
+	return Patch{Number: r.Uint("number"), Head: r.Uint("head"), Tail: r.Uint("tail"), Middle: r.Bytes("middle")}
 }
 
 // inspect checks that all patches fit, and changes nothing. It returns where the pages belong, and by how many bytes the records grow.
@@ -103,12 +103,12 @@ func (o *Rewrite) inspect(s State) (at pages, grow int64, ok bool) {
 	switch {
 	case o.Base == 0:
 		at.id, old.Value = s.LastVersion(at.slot)+1, nil
-	case old.Version == o.Base && old.Tree && len(old.Value) >= treeHead:
+	case old.Version == o.Base && old.Tree && len(old.Value) >= TreeHead:
 		at.id = binary.BigEndian.Uint64(old.Value[1:])
 	default:
 		return at, 0, false
 	}
-	if !o.Root.fits(old.Value) || o.Root.size() < treeHead || o.Check(Limits{}) != nil {
+	if !o.Root.fits(old.Value) || o.Root.size() < TreeHead || o.Check(Limits{}) != nil {
 		return at, 0, false
 	}
 	grow += s.Cost(len(o.Key), o.Root.size())
@@ -129,15 +129,15 @@ func (o *Rewrite) inspect(s State) (at pages, grow int64, ok bool) {
 	return at, grow, true
 }
 
-func (o Rewrite) grows(s State) (int64, bool) {
+func (o Rewrite) Grows(s State) (int64, bool) {
 	_, grow, ok := o.inspect(s)
 	return max(grow, 0), ok
 }
 
-// shrinks reports whether the patches make a collection smaller.
-func (o Rewrite) shrinks(v View) bool {
+// Shrinks reports whether the patches make a collection smaller.
+func (o Rewrite) Shrinks(v View) bool {
 	old, found := v.Lookup(o.Key)
-	if !found || !old.Tree || old.Version != o.Base || len(old.Value) < treeHead {
+	if !found || !old.Tree || old.Version != o.Base || len(old.Value) < TreeHead {
 		return false
 	}
 	at := pages{slot: v.SlotHash().SlotOf(o.Key), id: binary.BigEndian.Uint64(old.Value[1:])}

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// SplitWidePages prepares all records of a slot for [Refill]. An inner page with several very long members does not fit into a message,
+// SplitWidePages prepares all records of a slot for groupop.Refill. An inner page with several very long members does not fit into a message,
 // so its collection gets new inner pages. These come last, with new versions. The records must be in the order of their versions, and
 // their slice is reused.
 func SplitWidePages(slot uint16, records []Adopted) []Adopted {

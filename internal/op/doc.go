@@ -1,28 +1,28 @@
-// Package op is Ringraft's vocabulary: the operations that clients send, the
-// results they get, the errors they branch on, and one encoding for all of it.
+// Package op is Ringraft's vocabulary: results, errors, records, slots, the states that operations see, and one encoding for all of it. It
+// also has the operations on keys. The other subjects are packages above it:
 //
-// An operation is one file: its doc, its fields, its codec, its limits and what
-// it does to a group's state. The table in table.go lists them all; the server,
-// the protocol document and the fuzz targets go by it.
+//	lockop     locks, fencing and rate limits
+//	outboxop   events that transactions emit
+//	txnop      transactions and series
+//	groupop    a group's own entries: sweep, settings, split, clock, restore
+//	clusterop  operations on the cluster map, and status
+//	opcodec    decodes them all
 //
-// A file's name begins with its family:
+// An operation is one file: its doc, its fields, its codec, its limits and what it does to a group's state. The table in table.go has a
+// row for each one. The server, the protocol document and the fuzz targets go by it.
+//
+// A file's name here begins with its family:
 //
 //	key         keys of any type: delete, expire, scan, conditions
 //	string      strings, also long ones in pages
 //	collection  hashes, sets, sorted sets, lists and streams
-//	lock        locks, fencing and rate limits
 //	queue       job queues
-//	outbox      events that transactions emit
-//	feed        the change feed
-//	txn         transactions, in one group and over several
-//	room        quotas, and what a full group accepts
-//	rule        rules per prefix
-//	backup      restores and the archive
+//	load        load leases
 //	image       whole keys, for import and undo
-//	group       a group's own entries: sweep, settings, split, clock
-//	cluster     operations on the cluster map, and status
+//	feed        the change feed
+//	txn         what a state keeps of transactions, and their rehearsal
+//	room        quotas, and what a full group accepts
 //	state       what an operation may ask of a state
-//	features    feature levels
 //	codec       requests, results and entries
 //
 // The other files concern all families.

@@ -157,21 +157,21 @@ func UnknownOutcome(format string, args ...any) *Error {
 }
 
 func (e *Error) appendTo(b []byte) []byte {
-	b = appendArray(b, 5)
-	b = appendUint(b, uint64(e.Kind))
-	b = appendString(b, e.Field)
-	b = appendString(b, e.Message)
-	b = appendString(b, e.Node)
-	return appendUint(b, e.Epoch)
+	b = AppendArray(b, 5)
+	b = AppendUint(b, uint64(e.Kind))
+	b = AppendString(b, e.Field)
+	b = AppendString(b, e.Message)
+	b = AppendString(b, e.Node)
+	return AppendUint(b, e.Epoch)
 }
 
-func (r *reader) opError() *Error {
-	r.tuple("error", 5)
+func (r *Decoder) opError() *Error {
+	r.Tuple("error", 5)
 	return &Error{
-		Kind:    Kind(r.uint("error.kind")),
-		Field:   string(r.bytes("error.field")),
-		Message: string(r.bytes("error.message")),
-		Node:    string(r.bytes("error.node")),
-		Epoch:   r.uint("error.epoch"),
+		Kind:    Kind(r.Uint("error.kind")),
+		Field:   string(r.Bytes("error.field")),
+		Message: string(r.Bytes("error.message")),
+		Node:    string(r.Bytes("error.node")),
+		Epoch:   r.Uint("error.epoch"),
 	}
 }

@@ -10,7 +10,7 @@ import (
 // change of the key. Groups keep no such record: they only add it to their feeds.
 
 // NamedChanges is a prefix for [Follow]. It asks for the events of all keys, and for their [EventNames]. No other request gets those.
-const NamedChanges = attachedPrefix + "named"
+const NamedChanges = AttachedPrefix + "named"
 
 // EventNames are the keyspace events that a transaction causes at a key.
 type EventNames struct {
@@ -30,12 +30,12 @@ func (h Hash) AttachNames(n EventNames, number int) Attach {
 
 // AppendTo appends what [DecodeEventNames] reads.
 func (n EventNames) AppendTo(b []byte) []byte {
-	return appendList(appendBool(appendBytes(b, n.Key), n.Changed), n.Names, appendBytes)
+	return AppendList(AppendBool(AppendBytes(b, n.Key), n.Changed), n.Names, AppendBytes)
 }
 
 // DecodeEventNames returns the names in the value of an event whose key is of NamesKind. They refer to its memory.
 func DecodeEventNames(value []byte) (EventNames, error) {
-	r := newReader(value)
-	n := EventNames{Key: r.bytes("key"), Changed: r.bool("changed"), Names: r.arguments()}
+	r := NewDecoder(value)
+	n := EventNames{Key: r.Bytes("key"), Changed: r.Bool("changed"), Names: r.arguments()}
 	return n, r.done()
 }

@@ -33,7 +33,7 @@ type Follow struct {
 
 // EvictedKeys is a prefix for [Follow]. It asks for the events [WhyEvicted] of all keys, from a feed that no other change displaces.
 // Its cursors with a Number above 0 are good only for this prefix.
-const EvictedKeys = attachedPrefix + "evicted"
+const EvictedKeys = AttachedPrefix + "evicted"
 
 // Cursor is a position between the events of a group: before the event Number of the entry Index. It is the
 // same on all replicas.
@@ -100,23 +100,23 @@ const EventValue = 1 << 10
 // AppendEvent appends an encoded event: [key, why, version, deadline, value, cursor]. The value is nil if there is
 // none, or if it is large.
 func AppendEvent(b []byte, e *Event) []byte {
-	b = appendArray(b, 6)
-	b = appendBytes(b, e.Key)
-	b = appendUint(b, uint64(e.Why))
-	b = appendUint(b, e.Version)
-	b = appendInt(b, e.Deadline)
+	b = AppendArray(b, 6)
+	b = AppendBytes(b, e.Key)
+	b = AppendUint(b, uint64(e.Why))
+	b = AppendUint(b, e.Version)
+	b = AppendInt(b, e.Deadline)
 	if e.Why != WhySet || e.Large || len(e.Value) > EventValue && KindOf(e.Key) != NamesKind {
-		b = append(b, mpNil)
+		b = append(b, EncodedNil)
 	} else {
-		b = appendBytes(b, e.Value)
+		b = AppendBytes(b, e.Value)
 	}
 	return e.At.Append(append(b, mpBin8, 16))
 }
 
 // AppendEventWithoutValue appends an encoded event as if its value were large.
 func AppendEventWithoutValue(b, event []byte) []byte {
-	r := reader{b: event[1:]}
-	e := Event{Key: r.bytes("key"), Why: Why(r.uint("why")), Version: r.uint("version"), Deadline: r.int("deadline")}
+	r := Decoder{b: event[1:]}
+	e := Event{Key: r.Bytes("key"), Why: Why(r.Uint("why")), Version: r.Uint("version"), Deadline: r.Int("deadline")}
 	e.At = EventCursor(event)
 	e.Large = true
 	return AppendEvent(b, &e)
@@ -124,8 +124,8 @@ func AppendEventWithoutValue(b, event []byte) []byte {
 
 // EventKey returns the key of an encoded event.
 func EventKey(event []byte) []byte {
-	r := reader{b: event[1:]}
-	return r.bytes("key")
+	r := Decoder{b: event[1:]}
+	return r.Bytes("key")
 }
 
 // EventCursor returns the position in front of an encoded event. It is at the end, where it is found without
@@ -137,15 +137,15 @@ func EventCursor(event []byte) Cursor {
 
 // DecodeEvents returns the events in the Detail of the result of a [Follow]. They refer to its memory.
 func DecodeEvents(detail []byte) (events []Event, err error) {
-	for r := newReader(detail); len(r.b) > 0 && r.err == nil; err = r.err {
-		r.tuple("event", 6)
-		e := Event{Key: r.bytes("key"), Why: Why(r.uint("why")), Version: r.uint("version"), Deadline: r.int("deadline")}
-		if r.null() {
+	for r := NewDecoder(detail); len(r.b) > 0 && r.err == nil; err = r.err {
+		r.Tuple("event", 6)
+		e := Event{Key: r.Bytes("key"), Why: Why(r.Uint("why")), Version: r.Uint("version"), Deadline: r.Int("deadline")}
+		if r.Null() {
 			e.Large = e.Why == WhySet
 		} else {
-			e.Value = r.bytes("value")
+			e.Value = r.Bytes("value")
 		}
-		if at := r.bytes("cursor"); r.err == nil {
+		if at := r.Bytes("cursor"); r.err == nil {
 			e.At, r.err = DecodeCursor(at)
 		}
 		events = append(events, e)
@@ -170,31 +170,31 @@ func (o Follow) Check(l Limits) *Error {
 	case o.Limit < 1 || o.Limit > MaxKeys:
 		return Invalid("limit", "is %d; it must lie between 1 and %d", o.Limit, MaxKeys)
 	case o.Prefix:
-		return cmp.Or(checkPrefix("key", o.Key, l), checkWait(o.Wait))
+		return cmp.Or(checkPrefix("key", o.Key, l), CheckWait(o.Wait))
 	case l.Hash.SlotOf(o.Key) != o.OnSlot:
 		return Invalid("slot", "is %d; the key is in slot %d", o.OnSlot, l.Hash.SlotOf(o.Key))
 	}
-	return cmp.Or(l.CheckKey(o.Key), checkWait(o.Wait))
+	return cmp.Or(l.CheckKey(o.Key), CheckWait(o.Wait))
 }
 
 func (o Follow) AppendTo(b []byte) []byte {
-	b = appendBool(appendBytes(appendUint(b, uint64(o.OnSlot)), o.Key), o.Prefix)
-	b = appendUint(appendUint(b, o.From.Index), o.From.Number)
-	return appendInt(appendInt(b, int64(o.Limit)), o.Wait)
+	b = AppendBool(AppendBytes(AppendUint(b, uint64(o.OnSlot)), o.Key), o.Prefix)
+	b = AppendUint(AppendUint(b, o.From.Index), o.From.Number)
+	return AppendInt(AppendInt(b, int64(o.Limit)), o.Wait)
 }
 
-func (r *reader) follow() Op { return r.followFields() }
+func (r *Decoder) follow() Op { return r.followFields() }
 
-func (r *reader) followKeys() Op {
+func (r *Decoder) followKeys() Op {
 	o := r.followFields()
 	o.KeysOnly = true
 	return o
 }
 
-func (r *reader) followFields() Follow {
+func (r *Decoder) followFields() Follow {
 	return Follow{
-		OnSlot: r.slot("slot"), Key: r.bytes("key"), Prefix: r.bool("prefix"),
-		From: Cursor{r.uint("index"), r.uint("number")}, Limit: int(r.int("limit")), Wait: r.int("wait"),
+		OnSlot: r.Slot("slot"), Key: r.Bytes("key"), Prefix: r.Bool("prefix"),
+		From: Cursor{r.Uint("index"), r.Uint("number")}, Limit: int(r.Int("limit")), Wait: r.Int("wait"),
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 // The Pub/Sub messages of a transaction travel in its commit. Groups keep no such record: they add it to a feed of its own.
 
 // LoggedMessages is a prefix for [Follow]. It asks for the values of [AttachMessages]. No other request gets those.
-const LoggedMessages = attachedPrefix + "messages"
+const LoggedMessages = AttachedPrefix + "messages"
 
 // messagesName begins the name in such a key. With the id, that is longer than any name of [EventNames].
 const messagesName = "messages"
@@ -21,5 +21,5 @@ func AttachMessages(slot uint16, id uint64, messages []byte) Attach {
 
 // IsMessagesKey reports whether a key is one of [AttachMessages].
 func IsMessagesKey(key []byte) bool {
-	return len(key) == attachedHead+len(messagesName)+8 && KindOf(key) == NamesKind && bytes.HasPrefix(key[attachedHead:], []byte(messagesName))
+	return len(key) == AttachedHead+len(messagesName)+8 && KindOf(key) == NamesKind && bytes.HasPrefix(key[AttachedHead:], []byte(messagesName))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/samples"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 )
 
 func TestRedisHashHasTheSlotsOfRedis(t *testing.T) {
@@ -52,7 +53,7 @@ func TestSlotsOfAllOperationsFollowTheHash(t *testing.T) {
 			}
 			edited := bytes.Clone(encoded)
 			edited[at]++
-			decoded, err := op.Decode(edited)
+			decoded, err := opcodec.Decode(edited)
 			if err != nil {
 				continue
 			}

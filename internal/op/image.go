@@ -29,10 +29,10 @@ func ImageOf(v Reader, key []byte, rec Record) []byte {
 }
 
 func (im *image) encode(key []byte) []byte {
-	b := make([]byte, 0, im.cost(key, func(_, value int) int64 { return int64(value + partCost) }))
-	b = appendBytes(im.appendHead(b), im.root.Value)
+	b := make([]byte, 0, im.cost(key, func(_, value int) int64 { return int64(value + PartCost) }))
+	b = AppendBytes(im.appendHead(b), im.root.Value)
 	for _, p := range im.pages {
-		b = appendBytes(appendUint(b, p.number), p.page)
+		b = AppendBytes(AppendUint(b, p.number), p.page)
 	}
 	return b
 }
@@ -72,21 +72,21 @@ func readPages(v Reader, key []byte, root Record) (all []pageDraft) {
 
 // appendHead appends all but the values of the root and the pages. Stickiness has no effect on a protected record.
 func (im *image) appendHead(b []byte) []byte {
-	b = appendInt(b, im.root.Deadline)
-	b = appendBool(b, im.root.Tree)
-	b = appendBool(b, im.root.Protected)
-	b = appendBool(b, im.root.Sticky && !im.root.Protected)
-	return appendBytes(b, im.media)
+	b = AppendInt(b, im.root.Deadline)
+	b = AppendBool(b, im.root.Tree)
+	b = AppendBool(b, im.root.Protected)
+	b = AppendBool(b, im.root.Sticky && !im.root.Protected)
+	return AppendBytes(b, im.media)
 }
 
 // decodeImage refers to the memory of b.
 func decodeImage(b []byte) (im image, err *Error) {
-	r := newReader(b)
-	im.root = Record{Deadline: r.int("deadline"), Tree: r.bool("tree"), Protected: r.bool("protected"), Sticky: r.bool("sticky")}
-	im.media = r.bytes("media")
-	im.root.Value = r.bytes("value")
+	r := NewDecoder(b)
+	im.root = Record{Deadline: r.Int("deadline"), Tree: r.Bool("tree"), Protected: r.Bool("protected"), Sticky: r.Bool("sticky")}
+	im.media = r.Bytes("media")
+	im.root.Value = r.Bytes("value")
 	for len(r.b) > 0 {
-		im.pages = append(im.pages, pageDraft{r.uint("number"), r.bytes("page")})
+		im.pages = append(im.pages, pageDraft{r.Uint("number"), r.Bytes("page")})
 	}
 	if r.done() != nil || !im.hasValidRoot() || !im.hasValidPages() {
 		return image{}, errDamagedImage()
@@ -112,7 +112,7 @@ func (im *image) hasValidRoot() bool {
 	case root.IsPagedString():
 		return !root.Protected
 	case root.Tree:
-		return root.Protected && len(root.Value) > treeHead && datatype.ByTag(root.Value[0]).IsCollection()
+		return root.Protected && len(root.Value) > TreeHead && datatype.ByTag(root.Value[0]).IsCollection()
 	}
 	return true
 }
@@ -129,7 +129,7 @@ func (im *image) hasValidPages() bool {
 
 // cost sums up a measure of all records, which gets the lengths of a key and its value.
 func (im *image) cost(key []byte, measure func(key, value int) int64) int64 {
-	const mediaKeyBytes = attachedHead + 32
+	const mediaKeyBytes = AttachedHead + 32
 	sum := measure(len(key), len(im.root.Value))
 	if len(im.media) > 0 {
 		sum += measure(mediaKeyBytes, len(im.media))
@@ -146,19 +146,19 @@ func (im *image) digest() uint64 {
 	h.Reset()
 	head := im.appendHead(make([]byte, 0, 32))
 	value := im.root.Value
-	if im.root.Tree && len(value) >= treeHead {
+	if im.root.Tree && len(value) >= TreeHead {
 		head = append(head, value[0])
-		value = value[treeHead:]
+		value = value[TreeHead:]
 	}
-	_, _ = h.Write(appendUint(head, xxhash.Sum64(value))) // never fails
+	_, _ = h.Write(AppendUint(head, xxhash.Sum64(value))) // never fails
 	for _, p := range im.pages {
-		_, _ = h.Write(appendUint(appendUint(reuse.Empty(head), p.number), xxhash.Sum64(p.page)))
+		_, _ = h.Write(AppendUint(AppendUint(reuse.Empty(head), p.number), xxhash.Sum64(p.page)))
 	}
 	return h.Sum64()
 }
 
 func isStream(rec Record) bool {
-	return rec.isCollection() && len(rec.Value) >= treeHead && collection.Type(rec.Value[0]) == collection.Stream
+	return rec.isCollection() && len(rec.Value) >= TreeHead && collection.Type(rec.Value[0]) == collection.Stream
 }
 
 // lastStreamID returns zeros unless the record at key is a stream.

@@ -25,24 +25,24 @@ const (
 func (Upload) Code() Code               { return CodeUpload }
 func (Upload) NumSlots() int            { return 1 }
 func (o Upload) KeyAt(Hash, int) []byte { return o.Key }
-func (o Upload) valueBytes() int        { return len(o.Piece) }
+func (o Upload) ValueBytes() int        { return len(o.Piece) }
 
 func (o Upload) Check(l Limits) *Error {
 	switch {
 	case o.Number >= maxUploads:
 		return Invalid("number", "is %d; the limit is %d", o.Number, maxUploads-1)
-	case len(o.Piece) > pieceBytes:
-		return Invalid("piece", "has %d bytes; the limit is %d", len(o.Piece), pieceBytes)
+	case len(o.Piece) > PieceBytes:
+		return Invalid("piece", "has %d bytes; the limit is %d", len(o.Piece), PieceBytes)
 	}
 	return cmp.Or(l.CheckKey(o.Key), CheckClientKey(o.Key))
 }
 
 func (o Upload) AppendTo(b []byte) []byte {
-	return appendBytes(appendUint(appendBytes(b, o.Key), o.Number), o.Piece)
+	return AppendBytes(AppendUint(AppendBytes(b, o.Key), o.Number), o.Piece)
 }
 
-func (r *reader) upload() Op {
-	return Upload{Key: r.bytes("key"), Number: r.uint("number"), Piece: r.bytes("piece")}
+func (r *Decoder) upload() Op {
+	return Upload{Key: r.Bytes("key"), Number: r.Uint("number"), Piece: r.Bytes("piece")}
 }
 
 func (o Upload) Apply(s State) Result {
@@ -54,10 +54,10 @@ func (o Upload) Apply(s State) Result {
 		s.Remove(at)
 		return Result{}
 	}
-	return store(s, at, Record{Value: o.Piece, Deadline: s.Now() + uploadTTL, Protected: true}, Result{})
+	return StoreResult(s, at, Record{Value: o.Piece, Deadline: s.Now() + uploadTTL, Protected: true}, Result{})
 }
 
-// uploadKey is longer than the key of any piece of a [Staged] operation.
+// uploadKey is longer than the key of any piece of a txnop.Staged operation.
 func (h Hash) uploadKey(key []byte, number uint64) []byte {
 	name := binary.BigEndian.AppendUint64(nil, xxhash.Sum64(key))
 	return AttachedKey(h.SlotOf(key), PieceKind, binary.BigEndian.AppendUint64(name, number))

@@ -9,8 +9,8 @@ import (
 
 func TestKeysOfHighDatabasesAreOrdinaryKeys(t *testing.T) {
 	key := database.Key(200, []byte("{tag}k"))
-	reserved := string(AttachedKey(0, MediaKind, nil)[:attachedHead-1])
-	if !strings.HasPrefix(string(key), reserved+"@") || kindByLetter['@'] != otherKind {
+	reserved := string(AttachedKey(0, MediaKind, nil)[:AttachedHead-1])
+	if !strings.HasPrefix(string(key), reserved+"@") || kindByLetter['@'] != OtherKind {
 		t.Errorf("an earlier release may have stored %q", key)
 	}
 	for _, hash := range []Hash{XXHash, RedisHash} {

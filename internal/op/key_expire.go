@@ -18,7 +18,7 @@ type Expire struct {
 func (Expire) Code() Code               { return CodeExpire }
 func (Expire) NumSlots() int            { return 1 }
 func (o Expire) KeyAt(Hash, int) []byte { return o.Key }
-func (o Expire) valueBytes() int        { return len(o.Cond.Value) }
+func (o Expire) ValueBytes() int        { return len(o.Cond.Value) }
 
 // AbsoluteDeadline returns Key and Deadline.
 func (o Expire) AbsoluteDeadline() (key []byte, deadline int64) { return o.Key, o.Deadline }
@@ -31,17 +31,17 @@ func (o Expire) Check(l Limits) *Error {
 }
 
 func (o Expire) AppendTo(b []byte) []byte {
-	b = appendBytes(b, o.Key)
+	b = AppendBytes(b, o.Key)
 	if o.Lock { // [ttl]
-		b = appendArray(b, 1)
+		b = AppendArray(b, 1)
 	}
-	return o.Cond.appendTo(appendExpiry(b, o.TTL, o.Deadline))
+	return o.Cond.AppendTo(appendExpiry(b, o.TTL, o.Deadline))
 }
 
-func (r *reader) expire() Op {
-	o := Expire{Key: r.bytes("key")}
-	if o.Lock = r.wrapped(); o.Lock {
-		r.tuple("ttl", 1)
+func (r *Decoder) expire() Op {
+	o := Expire{Key: r.Bytes("key")}
+	if o.Lock = r.Wrapped(); o.Lock {
+		r.Tuple("ttl", 1)
 	}
 	o.TTL, o.Deadline = r.expiry()
 	o.Cond = r.cond()
@@ -67,8 +67,8 @@ func (o Expire) apply(s Records) Result {
 	return Result{Found: true, Version: version, TTL: o.TTL}
 }
 
-// grows spares a transaction its rehearsal. That counts the whole record, because the write may not evict it.
-func (o Expire) grows(s State) (int64, bool) {
+// Grows spares a transaction its rehearsal. That counts the whole record, because the write may not evict it.
+func (o Expire) Grows(s State) (int64, bool) {
 	head, _ := s.Peek(o.Key)
 	return s.Cost(len(o.Key), len(head.Value)), o.Cond.Kind == CondNone && !head.Sticky && !head.Lock && !head.EndsWithFields()
 }
@@ -100,20 +100,20 @@ func checkDeadline(deadline, ttl int64) *Error {
 // appendExpiry appends ttl, or [ttl, deadline].
 func appendExpiry(b []byte, ttl, deadline int64) []byte {
 	if deadline == 0 {
-		return appendInt(b, ttl)
+		return AppendInt(b, ttl)
 	}
-	return appendInt(appendInt(appendArray(b, 2), ttl), deadline)
+	return AppendInt(AppendInt(AppendArray(b, 2), ttl), deadline)
 }
 
-func (r *reader) expiry() (ttl, deadline int64) {
-	if !r.wrapped() {
-		return r.int("ttl"), 0
+func (r *Decoder) expiry() (ttl, deadline int64) {
+	if !r.Wrapped() {
+		return r.Int("ttl"), 0
 	}
-	r.tuple("ttl", 2)
-	ttl = r.int("ttl")
-	deadline = r.int("deadline")
+	r.Tuple("ttl", 2)
+	ttl = r.Int("ttl")
+	deadline = r.Int("deadline")
 	if deadline == 0 { // it would pass Check, and older nodes cannot read it
-		r.fail("deadline: is 0")
+		r.Fail("deadline: is 0")
 	}
 	return ttl, deadline
 }

@@ -24,12 +24,12 @@ func (o InspectHead) Check(l Limits) *Error {
 	if o.Most > inspectedBytes {
 		return Invalid("most", "is %d; the limit is %d", o.Most, inspectedBytes)
 	}
-	return cmp.Or(l.CheckKey(o.Key), checkAtLeast("most", o.Most, HeadBytes))
+	return cmp.Or(l.CheckKey(o.Key), CheckAtLeast("most", o.Most, HeadBytes))
 }
 
-func (o InspectHead) AppendTo(b []byte) []byte { return appendInt(appendBytes(b, o.Key), o.Most) }
+func (o InspectHead) AppendTo(b []byte) []byte { return AppendInt(AppendBytes(b, o.Key), o.Most) }
 
-func (r *reader) inspectHead() Op { return InspectHead{Key: r.bytes("key"), Most: r.int("most")} }
+func (r *Decoder) inspectHead() Op { return InspectHead{Key: r.Bytes("key"), Most: r.Int("most")} }
 
 func (o InspectHead) Read(v View) Result {
 	rec, found := v.Peek(o.Key)

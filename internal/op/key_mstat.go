@@ -8,14 +8,14 @@ func (MStat) Code() Code                   { return CodeMStat }
 func (o MStat) NumSlots() int              { return len(o.Keys) }
 func (o MStat) KeyAt(_ Hash, i int) []byte { return o.Keys[i] }
 func (o MStat) Check(l Limits) *Error      { return checkKeys(o.Keys, l) }
-func (o MStat) AppendTo(b []byte) []byte   { return appendKeys(b, o.Keys) }
-func (r *reader) mstat() Op                { return MStat{Keys: r.keys()} }
+func (o MStat) AppendTo(b []byte) []byte   { return AppendKeys(b, o.Keys) }
+func (r *Decoder) mstat() Op               { return MStat{Keys: r.keys()} }
 
 func (o MStat) Read(v View) Result {
 	res := Result{Items: make([]Item, len(o.Keys))}
 	for i, key := range o.Keys {
 		rec, found := v.Peek(key)
-		res.Items[i] = Item{Key: key, Found: found, Version: rec.Version, TTL: untilDeadline(rec.OwnDeadline(), v.Now())}
+		res.Items[i] = Item{Key: key, Found: found, Version: rec.Version, TTL: UntilDeadline(rec.OwnDeadline(), v.Now())}
 		if rec.isCollection() {
 			res.Items[i].Value = typeByte(rec)
 		} else {

@@ -10,8 +10,8 @@ func (MGet) Code() Code                   { return CodeMGet }
 func (o MGet) NumSlots() int              { return len(o.Keys) }
 func (o MGet) KeyAt(_ Hash, i int) []byte { return o.Keys[i] }
 func (o MGet) Check(l Limits) *Error      { return checkKeys(o.Keys, l) }
-func (o MGet) AppendTo(b []byte) []byte   { return appendKeys(b, o.Keys) }
-func (r *reader) mget() Op                { return MGet{Keys: r.keys()} }
+func (o MGet) AppendTo(b []byte) []byte   { return AppendKeys(b, o.Keys) }
+func (r *Decoder) mget() Op               { return MGet{Keys: r.keys()} }
 
 // Read looks at all heads before it decodes any value.
 func (o MGet) Read(v View) Result {
@@ -33,9 +33,9 @@ func (o MGet) Read(v View) Result {
 		if head.Compressed || head.Tree {
 			unloaded = append(unloaded, headOfItem{head, i})
 		}
-		items[i] = newItem(key, head, found, v.Now())
+		items[i] = NewItem(key, head, found, v.Now())
 	}
-	if err := reserveAnswer(v, size); err != nil {
+	if err := ReserveAnswer(v, size); err != nil {
 		return Fail(err)
 	}
 	for _, u := range unloaded {
@@ -54,9 +54,9 @@ type headOfItem struct {
 	position int
 }
 
-// newItem is the part of a result that tells what stands at key.
-func newItem(key []byte, rec Record, found bool, now int64) Item {
-	return Item{Key: key, Found: found, Value: rec.text(), Version: rec.Version, TTL: untilDeadline(rec.OwnDeadline(), now)}
+// NewItem is the part of a result that tells what stands at key.
+func NewItem(key []byte, rec Record, found bool, now int64) Item {
+	return Item{Key: key, Found: found, Value: rec.text(), Version: rec.Version, TTL: UntilDeadline(rec.OwnDeadline(), now)}
 }
 
 // MSet stores values at several keys of one group, all or none. Result: Items with Key, Version and
@@ -101,18 +101,18 @@ func (o MSet) Check(l Limits) *Error {
 }
 
 func (o MSet) AppendTo(b []byte) []byte {
-	b = appendArray(b, 2*len(o.Pairs))
+	b = AppendArray(b, 2*len(o.Pairs))
 	for i, p := range o.Pairs {
-		b = appendValue(appendBytes(b, p.Key), p.Value, o.isCompressed(i))
+		b = AppendValue(AppendBytes(b, p.Key), p.Value, o.isCompressed(i))
 	}
-	return o.Cond.appendTo(appendBool(appendInt(b, o.TTL), o.Protect))
+	return o.Cond.AppendTo(AppendBool(AppendInt(b, o.TTL), o.Protect))
 }
 
-func (r *reader) mset() Op {
+func (r *Decoder) mset() Op {
 	o := MSet{Pairs: make([]Pair, r.pairs("pairs", MaxKeys))}
 	for i := range o.Pairs {
-		key := r.bytes("key")
-		value, isCompressed := r.value(key)
+		key := r.Bytes("key")
+		value, isCompressed := r.Value(key)
 		o.Pairs[i] = Pair{Key: key, Value: value}
 		if isCompressed && o.compressed == nil {
 			o.compressed = make([]bool, len(o.Pairs))
@@ -121,7 +121,7 @@ func (r *reader) mset() Op {
 			o.compressed[i] = true
 		}
 	}
-	o.TTL, o.Protect, o.Cond = r.int("ttl"), r.bool("protect"), r.cond()
+	o.TTL, o.Protect, o.Cond = r.Int("ttl"), r.Bool("protect"), r.cond()
 	return o
 }
 
@@ -133,7 +133,7 @@ func (o MSet) Apply(s State) Result {
 		}
 		writes[i] = Set{Key: p.Key, Value: p.Value, TTL: o.TTL, Protect: o.Protect, compressed: o.isCompressed(i)}
 	}
-	results, err := applyAll(s, writes, false)
+	results, err := ApplyAll(s, writes, false)
 	if err != nil {
 		return Fail(err)
 	}
@@ -155,8 +155,8 @@ func (MDelete) Code() Code                   { return CodeMDelete }
 func (o MDelete) NumSlots() int              { return len(o.Keys) }
 func (o MDelete) KeyAt(_ Hash, i int) []byte { return o.Keys[i] }
 func (o MDelete) Check(l Limits) *Error      { return cmp.Or(checkKeys(o.Keys, l), o.Cond.checkForMany()) }
-func (o MDelete) AppendTo(b []byte) []byte   { return o.Cond.appendTo(appendKeys(b, o.Keys)) }
-func (r *reader) mdelete() Op                { return MDelete{Keys: r.keys(), Cond: r.cond()} }
+func (o MDelete) AppendTo(b []byte) []byte   { return o.Cond.AppendTo(AppendKeys(b, o.Keys)) }
+func (r *Decoder) mdelete() Op               { return MDelete{Keys: r.keys(), Cond: r.cond()} }
 
 func (o MDelete) Apply(s State) Result {
 	for _, key := range o.Keys {

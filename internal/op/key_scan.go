@@ -125,19 +125,19 @@ func (h Hash) Covers(o Scan, key []byte) bool {
 }
 
 func (o Scan) AppendTo(b []byte) []byte {
-	b = appendBytes(b, o.Prefix)
-	b = appendBytes(b, o.Cursor)
-	b = appendUint(b, uint64(o.Last))
-	b = appendInt(b, int64(o.Limit))
-	return appendBool(b, o.Values)
+	b = AppendBytes(b, o.Prefix)
+	b = AppendBytes(b, o.Cursor)
+	b = AppendUint(b, uint64(o.Last))
+	b = AppendInt(b, int64(o.Limit))
+	return AppendBool(b, o.Values)
 }
 
-// scanDecoder returns the decoder of the scans that ask for the same kind of records as kind.
-func scanDecoder(kind Scan) func(*reader) Op {
-	return func(r *reader) Op {
+// ScanDecoder returns the decoder of the scans that ask for the same kind of records as kind.
+func ScanDecoder(kind Scan) func(*Decoder) Op {
+	return func(r *Decoder) Op {
 		o := kind
-		o.Prefix, o.Cursor, o.Last = r.bytes("prefix"), r.bytes("cursor"), r.slot("last")
-		o.Limit, o.Values = int(r.int("limit")), r.bool("values")
+		o.Prefix, o.Cursor, o.Last = r.Bytes("prefix"), r.Bytes("cursor"), r.Slot("last")
+		o.Limit, o.Values = int(r.Int("limit")), r.Bool("values")
 		return o
 	}
 }
@@ -196,7 +196,7 @@ func (o Scan) Read(v View) Result {
 			case QueueKind:
 				res.Items = append(res.Items, queueItem(v, k))
 			case OutboxKind:
-				if name := k.Key[attachedHead:]; !outboxes[name] {
+				if name := k.Key[AttachedHead:]; !outboxes[name] {
 					outboxes[name] = true
 					res.Items = append(res.Items, Item{Key: []byte(name), Found: true})
 				}
@@ -206,7 +206,7 @@ func (o Scan) Read(v View) Result {
 					return Fail(Invalid("values", "key %.200q has %d bytes; an answer has %d at most. Scan without values, or export with --format rdb",
 						k.Key, k.Length(), MaxValueLimit))
 				}
-				res.Items = append(res.Items, newItem([]byte(k.Key), rec, !rec.Tree, v.Now()))
+				res.Items = append(res.Items, NewItem([]byte(k.Key), rec, !rec.Tree, v.Now()))
 			}
 			after = []byte(k.Key)
 		}

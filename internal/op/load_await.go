@@ -15,17 +15,17 @@ func (o AwaitLoads) KeyAt(_ Hash, i int) []byte { return o.Loads[i].Key }
 func (o AwaitLoads) Patience() int64            { return o.Wait }
 
 func (o AwaitLoads) Check(l Limits) *Error {
-	return cmp.Or(checkKeys(keysOfLoads(o.Loads), l), checkWait(o.Wait))
+	return cmp.Or(checkKeys(keysOfLoads(o.Loads), l), CheckWait(o.Wait))
 }
 
-func (o AwaitLoads) AppendTo(b []byte) []byte { return appendInt(appendLoads(b, o.Loads), o.Wait) }
-func (r *reader) awaitLoads() Op              { return AwaitLoads{Loads: r.loads(), Wait: r.int("wait")} }
+func (o AwaitLoads) AppendTo(b []byte) []byte { return AppendInt(appendLoads(b, o.Loads), o.Wait) }
+func (r *Decoder) awaitLoads() Op             { return AwaitLoads{Loads: r.loads(), Wait: r.Int("wait")} }
 
 func (o AwaitLoads) Read(v View) Result {
 	for _, l := range o.Loads {
 		lease := leaseOf(v, l.Key)
 		if lease.token != 0 && l.isNeeded(v.Peek(l.Key)) {
-			return Result{Unmet: true, Next: v.SlotHash().LeaseKey(l.Key), TTL: untilDeadline(lease.deadline, v.Now())}
+			return Result{Unmet: true, Next: v.SlotHash().LeaseKey(l.Key), TTL: UntilDeadline(lease.deadline, v.Now())}
 		}
 	}
 	return MGet{Keys: keysOfLoads(o.Loads)}.Read(v)

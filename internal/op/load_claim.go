@@ -16,15 +16,15 @@ func (o ClaimLoads) KeyAt(_ Hash, i int) []byte { return o.Loads[i].Key }
 func (ClaimLoads) MayIdle() bool                { return true }
 
 func (o ClaimLoads) Check(l Limits) *Error {
-	return cmp.Or(checkKeys(keysOfLoads(o.Loads), l), checkLeaseOwner(o.Owner), checkMillis("ttl", o.TTL, MinLease, MaxLoadLease))
+	return cmp.Or(checkKeys(keysOfLoads(o.Loads), l), checkLeaseOwner(o.Owner), CheckMillis("ttl", o.TTL, MinLease, MaxLoadLease))
 }
 
 func (o ClaimLoads) AppendTo(b []byte) []byte {
-	return appendInt(appendUint(appendLoads(b, o.Loads), o.Owner), o.TTL)
+	return AppendInt(AppendUint(appendLoads(b, o.Loads), o.Owner), o.TTL)
 }
 
-func (r *reader) claimLoads() Op {
-	return ClaimLoads{Loads: r.loads(), Owner: r.uint("owner"), TTL: r.int("ttl")}
+func (r *Decoder) claimLoads() Op {
+	return ClaimLoads{Loads: r.loads(), Owner: r.Uint("owner"), TTL: r.Int("ttl")}
 }
 
 // look returns the tokens that the owner has already, and the positions of the keys that need a new lease.
@@ -91,15 +91,15 @@ func (o RenewLoads) NumSlots() int              { return len(o.Keys) }
 func (o RenewLoads) KeyAt(_ Hash, i int) []byte { return o.Keys[i] }
 
 func (o RenewLoads) Check(l Limits) *Error {
-	return cmp.Or(checkKeys(o.Keys, l), checkLeaseOwner(o.Owner), checkMillis("ttl", o.TTL, 0, MaxLoadLease))
+	return cmp.Or(checkKeys(o.Keys, l), checkLeaseOwner(o.Owner), CheckMillis("ttl", o.TTL, 0, MaxLoadLease))
 }
 
 func (o RenewLoads) AppendTo(b []byte) []byte {
-	return appendInt(appendUint(appendKeys(b, o.Keys), o.Owner), o.TTL)
+	return AppendInt(AppendUint(AppendKeys(b, o.Keys), o.Owner), o.TTL)
 }
 
-func (r *reader) renewLoads() Op {
-	return RenewLoads{Keys: r.keys(), Owner: r.uint("owner"), TTL: r.int("ttl")}
+func (r *Decoder) renewLoads() Op {
+	return RenewLoads{Keys: r.keys(), Owner: r.Uint("owner"), TTL: r.Int("ttl")}
 }
 
 func (o RenewLoads) Apply(s State) Result {

@@ -11,6 +11,10 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/samples"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 func ifValue(v string) op.Cond   { return op.Cond{Kind: op.CondValue, Value: []byte(v)} }
@@ -22,7 +26,7 @@ func TestContradictionsNameTheirField(t *testing.T) {
 	t.Parallel()
 	key, five, six := []byte("k"), int64(5), int64(6)
 	cond := func(c op.Cond) op.Op { return op.Set{Key: key, Cond: c} }
-	txn := func(compares []op.Compare, then ...op.Op) op.Txn { return op.Txn{Compares: compares, Then: then} }
+	txn := func(compares []op.Compare, then ...op.Op) txnop.Txn { return txnop.Txn{Compares: compares, Then: then} }
 	get := op.Get{Key: key}
 	many := make([]op.Op, op.MaxTxnKeys+1)
 	for i := range many {
@@ -59,31 +63,31 @@ func TestContradictionsNameTheirField(t *testing.T) {
 		"a min over the max":           {op.Add{Key: key, Min: &six, Max: &five}, "min", "over max"},
 		"clamping without bounds":      {op.Add{Key: key, Clamp: true}, "clamp", "min or a max"},
 		"an add's negative ttl":        {op.Add{Key: key, TTL: -1}, "ttl", "between"},
-		"an empty transaction":         {op.Txn{}, "txn", "neither"},
-		"a short id":                   {op.Txn{ID: []byte("short"), Then: []op.Op{get}}, "id", "16"},
-		"an id and an else":            {op.Txn{ID: samples.TxnID(1), Then: []op.Op{get}, Else: []op.Op{get}}, "else", "span groups"},
-		"asking for a short id":        {op.GetTxn{ID: []byte("short")}, "id", "16"},
-		"aborting by no slot":          {op.AbortTxn{ID: samples.TxnID(1), Home: op.Slots}, "home", "4095"},
-		"preparing nothing":            {op.Prepare{Attempt: samples.Attempt(1)}, "txn", "neither"},
-		"preparing without an id":      {op.Prepare{Ops: []op.Op{get}}, "id", "16"},
-		"deciding without an id":       {op.Decide{Ops: []op.Op{get}}, "id", "16"},
-		"deciding a contradiction":     {op.Decide{Attempt: samples.Attempt(1), Compares: []op.Compare{{Key: key}}}, "compares[0].cond", "nothing"},
-		"finishing without an id":      {op.Finish{}, "id", "16"},
-		"forgetting without an id":     {op.Forget{}, "id", "16"},
+		"an empty transaction":         {txnop.Txn{}, "txn", "neither"},
+		"a short id":                   {txnop.Txn{ID: []byte("short"), Then: []op.Op{get}}, "id", "16"},
+		"an id and an else":            {txnop.Txn{ID: samples.TxnID(1), Then: []op.Op{get}, Else: []op.Op{get}}, "else", "span groups"},
+		"asking for a short id":        {txnop.GetTxn{ID: []byte("short")}, "id", "16"},
+		"aborting by no slot":          {txnop.AbortTxn{ID: samples.TxnID(1), Home: op.Slots}, "home", "4095"},
+		"preparing nothing":            {txnop.Prepare{Attempt: samples.Attempt(1)}, "txn", "neither"},
+		"preparing without an id":      {txnop.Prepare{Ops: []op.Op{get}}, "id", "16"},
+		"deciding without an id":       {txnop.Decide{Ops: []op.Op{get}}, "id", "16"},
+		"deciding a contradiction":     {txnop.Decide{Attempt: samples.Attempt(1), Compares: []op.Compare{{Key: key}}}, "compares[0].cond", "nothing"},
+		"finishing without an id":      {txnop.Finish{}, "id", "16"},
+		"forgetting without an id":     {txnop.Forget{}, "id", "16"},
 		"too many compares":            {txn(compares), "compares", "200000"},
 		"a key compared twice":         {txn([]op.Compare{{Key: key, Cond: ifVersion(1)}, {Key: key, Cond: ifVersion(2)}}), "compares", `"k" stands there twice`},
 		"a compare with nothing":       {txn([]op.Compare{{Key: key}}), "compares[0].cond", "nothing"},
 		"a compare's contradiction":    {txn([]op.Compare{compares[0], {Key: key, Cond: ifVersion(0)}}), "compares[1].cond", "absent"},
 		"a compare without a key":      {txn([]op.Compare{{Cond: ifVersion(1)}}), "compares[0].key", "32768"},
 		"too many operations":          {txn(nil, many...), "then", "200000"},
-		"too many others":              {op.Txn{Else: many}, "else", "200000"},
+		"too many others":              {txnop.Txn{Else: many}, "else", "200000"},
 		"a key written twice":          {txn(nil, op.Set{Key: key}, get, op.Delete{Key: key}), "then", `"k" twice`},
-		"a key changed twice, else":    {op.Txn{Else: []op.Op{op.Add{Key: key}, op.Expire{Key: key}}}, "else", `"k" twice`},
+		"a key changed twice, else":    {txnop.Txn{Else: []op.Op{op.Add{Key: key}, op.Expire{Key: key}}}, "else", `"k" twice`},
 		"an operation of many keys":    {txn(nil, op.MDelete{Keys: [][]byte{key}}), "then", "mdelete"},
-		"a transaction in another":     {txn(nil, op.Txn{Then: []op.Op{get}}), "then", "txn"},
+		"a transaction in another":     {txn(nil, txnop.Txn{Then: []op.Op{get}}), "then", "txn"},
 		"a session in a transaction":   {txn(nil, op.OpenSession{TTL: op.MinSessionTTL}), "then", "open-session"},
 		"a part's ttl":                 {txn(nil, get, op.Set{Key: key, TTL: -1}), "then[1].ttl", "between"},
-		"too much in all":              {op.Txn{Then: []op.Op{op.Set{Key: key, Value: large}}, Else: []op.Op{op.Set{Key: key, Value: large}}}, "txn", fmt.Sprint(op.MaxPayload)},
+		"too much in all":              {txnop.Txn{Then: []op.Op{op.Set{Key: key, Value: large}}, Else: []op.Op{op.Set{Key: key, Value: large}}}, "txn", fmt.Sprint(op.MaxPayload)},
 		"too short a session":          {op.OpenSession{TTL: op.MinSessionTTL - 1}, "ttl", "10000"},
 		"too long a session":           {op.OpenSession{TTL: op.MaxSessionTTL + 1}, "ttl", "86400000"},
 		"closing no session":           {op.CloseSession{}, "session", "1, 2, 3"},
@@ -113,10 +117,10 @@ func TestWhatIsNoContradictionPasses(t *testing.T) {
 		"bounds at the ends":            op.Add{Key: key, Min: &least, Max: &most},
 		"equal bounds":                  op.Add{Key: key, Min: &most, Max: &most, Clamp: true},
 		"the highest version":           op.Delete{Key: key, Cond: ifVersion(math.MaxUint64)},
-		"one key read and written":      op.Txn{Then: []op.Op{op.Get{Key: key}, op.Set{Key: key}, op.Get{Key: key}}},
-		"one key written in each case":  op.Txn{Then: []op.Op{op.Set{Key: key}}, Else: []op.Op{op.Delete{Key: key}}},
-		"compares alone":                op.Txn{Compares: []op.Compare{{Key: key, Cond: ifVersion(1)}}},
-		"a key compared and written":    op.Txn{Compares: []op.Compare{{Key: key, Cond: ifVersion(1)}}, Then: []op.Op{op.Set{Key: key}}},
+		"one key read and written":      txnop.Txn{Then: []op.Op{op.Get{Key: key}, op.Set{Key: key}, op.Get{Key: key}}},
+		"one key written in each case":  txnop.Txn{Then: []op.Op{op.Set{Key: key}}, Else: []op.Op{op.Delete{Key: key}}},
+		"compares alone":                txnop.Txn{Compares: []op.Compare{{Key: key, Cond: ifVersion(1)}}},
+		"a key compared and written":    txnop.Txn{Compares: []op.Compare{{Key: key, Cond: ifVersion(1)}}, Then: []op.Op{op.Set{Key: key}}},
 		"the shortest and last session": op.OpenSession{OnSlot: op.Slots - 1, TTL: op.MinSessionTTL},
 	} {
 		if err := o.Check(op.Limits{MaxValue: 10}); err != nil {
@@ -140,13 +144,13 @@ func TestNumbersOfACommandFitTogether(t *testing.T) {
 		"acknowledging without a session":  {op.Command{Acknowledged: 1, Op: write}, "session"},
 		"a session without a sequence":     {op.Command{Session: 1, Op: write}, "sequence"},
 		"acknowledging itself":             {op.Command{Session: 1, Sequence: 9, Acknowledged: 10, Op: write}, "acknowledged"},
-		"a transaction with an id":         {op.Command{Session: 1, Sequence: 1, Op: op.Txn{ID: samples.TxnID(1), Then: []op.Op{write}}}, "session"},
-		"a part in a session":              {op.Command{Session: 1, Sequence: 1, Op: op.Forget{Attempt: samples.Attempt(1)}}, "session"},
+		"a transaction with an id":         {op.Command{Session: 1, Sequence: 1, Op: txnop.Txn{ID: samples.TxnID(1), Then: []op.Op{write}}}, "session"},
+		"a part in a session":              {op.Command{Session: 1, Sequence: 1, Op: txnop.Forget{Attempt: samples.Attempt(1)}}, "session"},
 		"a read in a session":              {op.Command{Session: 1, Sequence: 1, Op: op.Get{Key: []byte("k")}}, "session"},
 		"opening a session in a session":   {op.Command{Session: 1, Sequence: 1, Op: op.OpenSession{TTL: op.MinSessionTTL}}, "session"},
 		"closing a session in a session":   {op.Command{Session: 1, Sequence: 1, Op: op.CloseSession{Session: 1}}, "session"},
-		"the node's own in a session":      {op.Command{Session: 1, Sequence: 1, Op: op.Sweep{Limit: 1}}, "session"},
-		"a cluster operation in a session": {op.Command{Session: 1, Sequence: 1, Op: op.Status{}}, "session"},
+		"the node's own in a session":      {op.Command{Session: 1, Sequence: 1, Op: groupop.Sweep{Limit: 1}}, "session"},
+		"a cluster operation in a session": {op.Command{Session: 1, Sequence: 1, Op: clusterop.Status{}}, "session"},
 	} {
 		err := op.CheckCommand(tc.Command)
 		req := op.Request{Session: tc.Session, Sequence: tc.Sequence, Acknowledged: tc.Acknowledged, Op: tc.Op}
@@ -215,13 +219,13 @@ func TestCommandSurvivesTheWire(t *testing.T) {
 		Epoch: 1 << 40, Level: op.Session, Bound: math.MaxUint64,
 		Session: 7, Sequence: math.MaxUint64, Acknowledged: 1 << 33, Op: op.Delete{Key: []byte("k")},
 	}
-	got, err := op.DecodeRequest(want.AppendTo(nil))
+	got, err := opcodec.DecodeRequest(want.AppendTo(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var entry op.EntryBuilder
 	entry.Add(got.Raw)
-	e, err := op.DecodeEntry(entry.Build(1, nil))
+	e, err := opcodec.DecodeEntry(entry.Build(1, nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,9 +240,9 @@ func TestCommandSurvivesTheWire(t *testing.T) {
 
 func TestDecodingRefusesMalformedTransactions(t *testing.T) {
 	t.Parallel()
-	txn := func(o op.Txn) []byte { return op.Append(nil, o) }
+	txn := func(o txnop.Txn) []byte { return op.Append(nil, o) }
 	key := []byte("k")
-	valid := txn(op.Txn{Compares: []op.Compare{{Key: key, Cond: ifVersion(3)}}, Then: []op.Op{op.Get{Key: key}}})
+	valid := txn(txnop.Txn{Compares: []op.Compare{{Key: key, Cond: ifVersion(3)}}, Then: []op.Op{op.Get{Key: key}}})
 	odd := bytes.Clone(valid)
 	odd[2] = 0x91 // one compare's key without its condition
 	kind := bytes.Clone(valid)
@@ -250,18 +254,18 @@ func TestDecodingRefusesMalformedTransactions(t *testing.T) {
 	for name, b := range map[string][]byte{
 		"an odd number of compares":         odd,
 		"an unknown condition":              kind,
-		"a transaction in another":          txn(op.Txn{Then: []op.Op{op.Txn{Then: []op.Op{op.Get{Key: key}}}}}),
-		"an operation of many keys":         txn(op.Txn{Else: []op.Op{op.MDelete{Keys: [][]byte{key}}}}),
-		"a scan":                            txn(op.Txn{Then: []op.Op{op.Scan{Cursor: op.ScanCursor(0, nil), Limit: 1}}}),
-		"a sweep":                           txn(op.Txn{Then: []op.Op{op.Sweep{Limit: 1}}}),
-		"more operations than there can be": txn(op.Txn{Then: many}),
+		"a transaction in another":          txn(txnop.Txn{Then: []op.Op{txnop.Txn{Then: []op.Op{op.Get{Key: key}}}}}),
+		"an operation of many keys":         txn(txnop.Txn{Else: []op.Op{op.MDelete{Keys: [][]byte{key}}}}),
+		"a scan":                            txn(txnop.Txn{Then: []op.Op{op.Scan{Cursor: op.ScanCursor(0, nil), Limit: 1}}}),
+		"a sweep":                           txn(txnop.Txn{Then: []op.Op{groupop.Sweep{Limit: 1}}}),
+		"more operations than there can be": txn(txnop.Txn{Then: many}),
 		"cut off":                           valid[:len(valid)-1],
 	} {
-		if o, err := op.Decode(b); err == nil {
+		if o, err := opcodec.Decode(b); err == nil {
 			t.Errorf("%s: decoded as %#v", name, o)
 		}
 	}
-	if _, err := op.Decode(valid); err != nil {
+	if _, err := opcodec.Decode(valid); err != nil {
 		t.Errorf("the valid one: %v", err)
 	}
 }
@@ -269,7 +273,7 @@ func TestDecodingRefusesMalformedTransactions(t *testing.T) {
 func TestRoutesOfATransaction(t *testing.T) {
 	t.Parallel()
 	at := func(k string) uint16 { return op.XXHash.SlotOf([]byte(k)) }
-	o := op.Txn{
+	o := txnop.Txn{
 		Compares: []op.Compare{{Key: []byte("a")}},
 		Then:     []op.Op{op.Set{Key: []byte("b")}, op.Get{Key: []byte("c")}},
 		Else:     []op.Op{op.Delete{Key: []byte("d")}},

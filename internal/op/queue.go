@@ -23,11 +23,11 @@ type AwaitJob struct {
 func (AwaitJob) Code() Code            { return CodeAwaitJob }
 func (AwaitJob) NumSlots() int         { return 1 }
 func (o AwaitJob) Patience() int64     { return o.Wait }
-func (o AwaitJob) Check(Limits) *Error { return cmp.Or(checkName(o.Name), checkWait(o.Wait)) }
+func (o AwaitJob) Check(Limits) *Error { return cmp.Or(CheckName(o.Name), CheckWait(o.Wait)) }
 func (o AwaitJob) AppendTo(b []byte) []byte {
-	return appendInt(appendBytes(b, o.Name), o.Wait)
+	return AppendInt(AppendBytes(b, o.Name), o.Wait)
 }
-func (r *reader) awaitJob() Op { return AwaitJob{Name: r.bytes("name"), Wait: r.int("wait")} }
+func (r *Decoder) awaitJob() Op { return AwaitJob{Name: r.Bytes("name"), Wait: r.Int("wait")} }
 
 func (o AwaitJob) KeyAt(h Hash, _ int) []byte { return h.QueueKey(o.Name) }
 
@@ -37,7 +37,7 @@ func (o AwaitJob) Read(v View) Result {
 		return Fail(err)
 	}
 	next, found := collection.NextJob(t.Tree)
-	return Result{Found: found && next <= v.Now(), TTL: untilDeadline(next, v.Now())}
+	return Result{Found: found && next <= v.Now(), TTL: UntilDeadline(next, v.Now())}
 }
 
 // Awaits: a job whose time comes changes nothing in the queue.
@@ -47,7 +47,7 @@ func (o AwaitJob) Awaits(h Hash, res *Result) (c Change, most int64, waits bool)
 
 // queueItem is what a scan of queues tells of one: its name and its status.
 func queueItem(v View, k Keyed) Item {
-	name := []byte(k.Key)[attachedHead:]
+	name := []byte(k.Key)[AttachedHead:]
 	t, _, _ := collectionAt(v, []byte(k.Key), collection.Queue, 0) // only queues have such keys
 	return Item{Key: name, Found: true, Version: k.Version, Value: withClock(&collection.Call{Tree: t.Tree}, v).Status()}
 }

@@ -1,10 +1,8 @@
 package op
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"slices"
 
 	"github.com/ringraft/ringraft/internal/redis/database"
 )
@@ -56,7 +54,7 @@ const (
 	NamesKind    // see EventNames
 	ReceiptKind  // of the results of Redis commands that a node has forwarded
 	LeaseKind    // of load leases, see load_lease.go
-	otherKind    // of a letter that this version does not know
+	OtherKind    // of a letter that this version does not know
 )
 
 // KindTraits say what may be done with records of a kind. See [RecordKind.Has].
@@ -104,16 +102,16 @@ var recordKinds = [...]struct {
 	NamesKind:      {'k', 0},
 	ReceiptKind:    {'j', Rationed},
 	LeaseKind:      {'y', Rationed},
-	otherKind:      {0, Rationed | Restorable},
+	OtherKind:      {0, Rationed | Restorable},
 }
 
 var kindByLetter = kindsByLetter()
 
 func kindsByLetter() (all [256]RecordKind) {
 	for letter := range all {
-		all[letter] = otherKind
+		all[letter] = OtherKind
 	}
-	for kind := MediaKind; kind < otherKind; kind++ {
+	for kind := MediaKind; kind < OtherKind; kind++ {
 		all[recordKinds[kind].letter] = kind
 	}
 	return all
@@ -122,24 +120,24 @@ func kindsByLetter() (all [256]RecordKind) {
 // Has reports whether records of this kind have all of the traits.
 func (k RecordKind) Has(all KindTraits) bool { return recordKinds[k].traits&all == all }
 
-// attachedPrefix is what the keys of attached records start with. The slot, big-endian, the
+// AttachedPrefix is what the keys of attached records start with. The slot, big-endian, the
 // kind's letter and the name follow.
-const attachedPrefix = "\x00ringraft\x00"
+const AttachedPrefix = "\x00ringraft\x00"
 
 // EmptyKey stores what Redis clients have at the empty key of database 0, since operations take no empty key. It names no slot, so it
 // is a client's own record.
 const EmptyKey = database.EmptyKey
 
-// attachedHead is the length of such a key without the name.
-const attachedHead = len(attachedPrefix) + 3
+// AttachedHead is the length of such a key without the name.
+const AttachedHead = len(AttachedPrefix) + 3
 
 // AttachedKey returns the key of the attached record of a kind and name in slot.
 func AttachedKey(slot uint16, kind RecordKind, name []byte) []byte {
-	return append(appendAttachedHead(make([]byte, 0, attachedHead+len(name)), slot, kind), name...)
+	return append(appendAttachedHead(make([]byte, 0, AttachedHead+len(name)), slot, kind), name...)
 }
 
 func appendAttachedHead(b []byte, slot uint16, kind RecordKind) []byte {
-	b = binary.BigEndian.AppendUint16(append(b, attachedPrefix...), slot)
+	b = binary.BigEndian.AppendUint16(append(b, AttachedPrefix...), slot)
 	return append(b, recordKinds[kind].letter)
 }
 
@@ -152,7 +150,7 @@ func (h Hash) MediaKey(key []byte) []byte {
 // KindOf returns the kind of the record at key. It costs next to nothing for nearly all keys of
 // clients.
 func KindOf(key []byte) RecordKind {
-	if len(key) == 0 || key[0] != attachedPrefix[0] {
+	if len(key) == 0 || key[0] != AttachedPrefix[0] {
 		return ValueKind
 	}
 	return attachedKind(key)
@@ -165,16 +163,16 @@ func attachedKind(key []byte) RecordKind {
 	if _, attached := attachedSlot(key); !attached {
 		return ValueKind
 	}
-	return kindByLetter[key[len(attachedPrefix)+2]]
+	return kindByLetter[key[len(AttachedPrefix)+2]]
 }
 
 // attachedSlot returns the slot that the key of an attached record names. Any other key
 // is not attached.
 func attachedSlot(key []byte) (slot uint16, attached bool) {
-	if len(key) < attachedHead || string(key[:len(attachedPrefix)]) != attachedPrefix {
+	if len(key) < AttachedHead || string(key[:len(AttachedPrefix)]) != AttachedPrefix {
 		return 0, false
 	}
-	slot = binary.BigEndian.Uint16(key[len(attachedPrefix):])
+	slot = binary.BigEndian.Uint16(key[len(AttachedPrefix):])
 	return slot, slot < Slots && !database.IsHigh(key)
 }
 
@@ -187,61 +185,5 @@ func CheckClientKey(key []byte) *Error {
 }
 
 func errReservedKey() *Error {
-	return Invalid("key", "starts with %q: the nodes keep records of their own there; choose another key", attachedPrefix)
-}
-
-// CheckClient refuses operations that only nodes may send. Every server checks its clients'
-// operations with it.
-func CheckClient(o Op) *Error {
-	if Has(o, NodesOnly) {
-		return Invalid("code", "%s is for nodes only", o.Code())
-	}
-	return checkNamed(o)
-}
-
-// checkNamed refuses keys of attached records, unless an operation makes such a key by itself, from a name: the client has not chosen
-// that one. The kind of a key is the same for all hashes.
-func checkNamed(o Op) *Error {
-	switch o := o.(type) {
-	case Txn:
-		for _, c := range o.Compares {
-			if KindOf(c.Key) > MediaKind {
-				return CheckClientKey(c.Key)
-			}
-		}
-		return cmp.Or(checkAllNamed(o.Then), checkAllNamed(o.Else))
-	case Once:
-		if slices.ContainsFunc(slices.Concat(o.Txn.Then, o.Txn.Else), func(part Op) bool { return Has(part, NodesOnly) }) {
-			return Invalid("code", "an operation is for nodes only")
-		}
-	case Series:
-		return checkAllNamed(o.Ops)
-	case Fenced:
-		return CheckClient(o.Op)
-	case Adopt: // copies of what nodes have written
-		return nil
-	case Element, Elements, Delete: // Check lets commands on queues name queues, and no others
-		if KindOf(o.(Keyful).KeyAt(XXHash, 0)) == QueueKind {
-			return nil
-		}
-	}
-	if Has(o, OwnRecord) {
-		return nil
-	}
-	var few [4][]byte // enough for most operations, without an allocation
-	for _, key := range XXHash.AppendKeys(few[:0], o) {
-		if KindOf(key) > MediaKind {
-			return CheckClientKey(key)
-		}
-	}
-	return nil
-}
-
-func checkAllNamed(ops []Op) *Error {
-	for _, o := range ops {
-		if err := CheckClient(o); err != nil {
-			return err
-		}
-	}
-	return nil
+	return Invalid("key", "starts with %q: the nodes keep records of their own there; choose another key", AttachedPrefix)
 }

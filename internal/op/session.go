@@ -40,17 +40,17 @@ type Command struct {
 
 // AppendCommand appends c in its encoding.
 func AppendCommand(b []byte, c Command) []byte {
-	b = appendArray(b, 4)
-	b = appendUint(b, c.Session)
-	b = appendUint(b, c.Sequence)
-	b = appendUint(b, c.Acknowledged)
+	b = AppendArray(b, 4)
+	b = AppendUint(b, c.Session)
+	b = AppendUint(b, c.Sequence)
+	b = AppendUint(b, c.Acknowledged)
 	return Append(b, c.Op)
 }
 
 // command reads a command. For sets see Entry.Sets.
-func (r *reader) command(sets *[]Set) Command {
-	r.tuple("command", 4)
-	c := Command{Session: r.uint("session"), Sequence: r.uint("sequence"), Acknowledged: r.uint("acknowledged")}
+func (r *Decoder) command(sets *[]Set) Command {
+	r.Tuple("command", 4)
+	c := Command{Session: r.Uint("session"), Sequence: r.Uint("sequence"), Acknowledged: r.Uint("acknowledged")}
 	spec := r.spec(anyOp)
 	switch {
 	case spec == nil:
@@ -121,21 +121,21 @@ func (o OpenSession) Check(Limits) *Error {
 
 // AppendTo appends [slot, ttl], and the owner if there is one.
 func (o OpenSession) AppendTo(b []byte) []byte {
-	b = appendInt(appendUint(b, uint64(o.OnSlot)), o.TTL)
+	b = AppendInt(AppendUint(b, uint64(o.OnSlot)), o.TTL)
 	if o.Owner != 0 {
-		b = appendUint(b, o.Owner)
+		b = AppendUint(b, o.Owner)
 	}
 	return b
 }
 
-func (r *reader) openSession() Op {
-	return OpenSession{OnSlot: r.slot("slot"), TTL: r.int("ttl")}
+func (r *Decoder) openSession() Op {
+	return OpenSession{OnSlot: r.Slot("slot"), TTL: r.Int("ttl")}
 }
 
-func (r *reader) openSessionFor() Op {
+func (r *Decoder) openSessionFor() Op {
 	o := r.openSession().(OpenSession)
-	if o.Owner = r.uint("owner"); o.Owner == 0 {
-		r.fail("owner: is 0")
+	if o.Owner = r.Uint("owner"); o.Owner == 0 {
+		r.Fail("owner: is 0")
 	}
 	return o
 }
@@ -177,9 +177,9 @@ func (o CloseSession) Check(Limits) *Error {
 }
 
 func (o CloseSession) AppendTo(b []byte) []byte {
-	return appendUint(appendUint(b, uint64(o.OnSlot)), o.Session)
+	return AppendUint(AppendUint(b, uint64(o.OnSlot)), o.Session)
 }
 
-func (r *reader) closeSession() Op {
-	return CloseSession{OnSlot: r.slot("slot"), Session: r.uint("session")}
+func (r *Decoder) closeSession() Op {
+	return CloseSession{OnSlot: r.Slot("slot"), Session: r.Uint("session")}
 }

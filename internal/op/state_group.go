@@ -28,7 +28,7 @@ type Group interface {
 	// NameChange sets the names of the keyspace events for the next change of key, or none. namesKey is the key of their event.
 	NameChange(namesKey, key, names []byte)
 
-	// HasPrefixLocks is false if the group has no [LockPrefixes].
+	// HasPrefixLocks is false if the group has no txnop.LockPrefixes.
 	HasPrefixLocks() bool
 	// PrefixLockOn returns a key of o that is under the prefix lock of somebody else, or nil.
 	PrefixLockOn(o Write) []byte

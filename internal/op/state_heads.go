@@ -21,8 +21,8 @@ func loadPart(v Reader, head Record, from, to int) Record {
 // unreservedAnswer is how many bytes a read may load without asking its reader.
 const unreservedAnswer = 64 << 10
 
-// reserveAnswer must be called before a read loads the values of its answer.
-func reserveAnswer(v Reader, bytes int) *Error {
+// ReserveAnswer must be called before a read loads the values of its answer.
+func ReserveAnswer(v Reader, bytes int) *Error {
 	if bytes <= unreservedAnswer {
 		return nil
 	}

@@ -27,7 +27,7 @@ type Add struct {
 func (Add) Code() Code               { return CodeAdd }
 func (Add) NumSlots() int            { return 1 }
 func (o Add) KeyAt(Hash, int) []byte { return o.Key }
-func (o Add) valueBytes() int        { return len(o.Cond.Value) }
+func (o Add) ValueBytes() int        { return len(o.Cond.Value) }
 
 func (o Add) Check(l Limits) *Error {
 	if err := l.CheckKey(o.Key); err != nil {
@@ -43,30 +43,30 @@ func (o Add) Check(l Limits) *Error {
 }
 
 func (o Add) AppendTo(b []byte) []byte {
-	b = appendInt(appendBytes(b, o.Key), o.Delta)
+	b = AppendInt(AppendBytes(b, o.Key), o.Delta)
 	b = appendBound(appendBound(b, o.Min), o.Max)
-	return o.Cond.appendTo(appendInt(appendBool(b, o.Clamp), o.TTL))
+	return o.Cond.AppendTo(AppendInt(AppendBool(b, o.Clamp), o.TTL))
 }
 
-func (r *reader) add() Op {
+func (r *Decoder) add() Op {
 	return Add{
-		Key: r.bytes("key"), Delta: r.int("delta"), Min: r.bound("min"), Max: r.bound("max"),
-		Clamp: r.bool("clamp"), TTL: r.int("ttl"), Cond: r.cond(),
+		Key: r.Bytes("key"), Delta: r.Int("delta"), Min: r.bound("min"), Max: r.bound("max"),
+		Clamp: r.Bool("clamp"), TTL: r.Int("ttl"), Cond: r.cond(),
 	}
 }
 
 func appendBound(b []byte, bound *int64) []byte {
 	if bound == nil {
-		return append(b, mpNil)
+		return append(b, EncodedNil)
 	}
-	return appendInt(b, *bound)
+	return AppendInt(b, *bound)
 }
 
-func (r *reader) bound(field string) *int64 {
-	if r.null() {
+func (r *Decoder) bound(field string) *int64 {
+	if r.Null() {
 		return nil
 	}
-	return new(r.int(field))
+	return new(r.Int(field))
 }
 
 func (o Add) Apply(s State) Result { return o.apply(s) }

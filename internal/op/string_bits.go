@@ -59,7 +59,7 @@ func (o Element) applyToText(s Records, verb *collection.Verb) Result {
 	if !changed || res.Err != nil {
 		return res
 	}
-	return store(s, o.Key, rec, res)
+	return StoreResult(s, o.Key, rec, res)
 }
 
 func checkReach(verb *collection.Verb, args [][]byte, limit int) *Error {

@@ -29,7 +29,7 @@ func (Edit) Code() Code               { return CodeEdit }
 func (Edit) NumSlots() int            { return 1 }
 func (o Edit) KeyAt(Hash, int) []byte { return o.Key }
 
-func (o Edit) valueBytes() (n int) {
+func (o Edit) ValueBytes() (n int) {
 	for _, x := range o.Extents {
 		n += len(x.Bytes) + extentCost
 	}
@@ -62,24 +62,24 @@ func (o *Edit) check(l Limits, paged bool) *Error {
 }
 
 func (o Edit) AppendTo(b []byte) []byte {
-	b = appendInt(appendUint(appendBytes(b, o.Key), o.Base), o.Length)
-	b = appendArray(b, 2*len(o.Extents))
+	b = AppendInt(AppendUint(AppendBytes(b, o.Key), o.Base), o.Length)
+	b = AppendArray(b, 2*len(o.Extents))
 	for _, x := range o.Extents {
-		b = appendBytes(appendInt(b, x.At), x.Bytes)
+		b = AppendBytes(AppendInt(b, x.At), x.Bytes)
 	}
-	b = appendBool(appendExpiry(b, o.TTL, o.Deadline), o.KeepTTL)
-	return appendBool(appendBool(b, o.Protect), o.Sticky)
+	b = AppendBool(appendExpiry(b, o.TTL, o.Deadline), o.KeepTTL)
+	return AppendBool(AppendBool(b, o.Protect), o.Sticky)
 }
 
-func (r *reader) edit() Op {
-	o := Edit{Key: r.bytes("key"), Base: r.uint("base"), Length: r.int("length")}
+func (r *Decoder) edit() Op {
+	o := Edit{Key: r.Bytes("key"), Base: r.Uint("base"), Length: r.Int("length")}
 	for n := r.pairs("extents", maxExtents); n > 0 && r.err == nil; n-- {
-		o.Extents = append(o.Extents, Extent{At: r.int("at"), Bytes: r.bytes("bytes")})
+		o.Extents = append(o.Extents, Extent{At: r.Int("at"), Bytes: r.Bytes("bytes")})
 	}
 	o.TTL, o.Deadline = r.expiry()
-	o.KeepTTL = r.bool("keep_ttl")
-	o.Protect = r.bool("protect")
-	o.Sticky = r.bool("sticky")
+	o.KeepTTL = r.Bool("keep_ttl")
+	o.Protect = r.Bool("protect")
+	o.Sticky = r.Bool("sticky")
 	return o
 }
 
@@ -99,8 +99,8 @@ func (o *Edit) base(s State, lookup func(key []byte) (Record, bool)) (old Record
 	return old, paged, nil
 }
 
-// grows spares a transaction its rehearsal, which would copy the string once more.
-func (o Edit) grows(s State) (int64, bool) {
+// Grows spares a transaction its rehearsal, which would copy the string once more.
+func (o Edit) Grows(s State) (int64, bool) {
 	_, paged, err := o.base(s, s.Peek)
 	if paged {
 		return mostBytesOfString(s, o.Key, int(o.Length)), err == nil

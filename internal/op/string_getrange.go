@@ -13,11 +13,11 @@ func (o GetRange) KeyAt(Hash, int) []byte { return o.Key }
 func (o GetRange) Check(l Limits) *Error  { return l.CheckKey(o.Key) }
 
 func (o GetRange) AppendTo(b []byte) []byte {
-	return appendInt(appendInt(appendBytes(b, o.Key), o.Start), o.End)
+	return AppendInt(AppendInt(AppendBytes(b, o.Key), o.Start), o.End)
 }
 
-func (r *reader) getRange() Op {
-	return GetRange{Key: r.bytes("key"), Start: r.int("start"), End: r.int("end")}
+func (r *Decoder) getRange() Op {
+	return GetRange{Key: r.Bytes("key"), Start: r.Int("start"), End: r.Int("end")}
 }
 
 // Within returns the part of a string of a length: its first position, and the one behind its last byte.
@@ -38,9 +38,9 @@ func (o GetRange) Within(length int) (from, to int) {
 	return int(start), int(end) + 1
 }
 
-func (o GetRange) Read(v View) Result { return o.read(v) }
+func (o GetRange) Read(v View) Result { return o.ReadKey(v) }
 
-func (o GetRange) read(v Reader) Result {
+func (o GetRange) ReadKey(v Reader) Result {
 	rec, found := v.Peek(o.Key)
 	from, to := o.Within(rec.Length())
 	if rec.IsPagedString() && to-from > MaxValueLimit {
@@ -50,7 +50,7 @@ func (o GetRange) read(v Reader) Result {
 	if rec.Compressed { // it is decoded whole
 		loaded = rec.Length()
 	}
-	if err := reserveAnswer(v, loaded); err != nil {
+	if err := ReserveAnswer(v, loaded); err != nil {
 		return Fail(err)
 	}
 	if !rec.IsPagedString() {

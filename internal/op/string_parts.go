@@ -48,7 +48,7 @@ func (o Elements) onParts(r RecordsInParts) Result {
 	if res, done := Element(o).onBits(r); done {
 		return res
 	}
-	return o.read(r)
+	return o.ReadKey(r)
 }
 
 // onBits runs a command on the bits of a string in parts. It returns false for other commands and other records.
@@ -67,16 +67,16 @@ func (o Element) onBits(r RecordsInParts) (res Result, done bool) {
 func (o GetRange) onParts(r RecordsInParts) Result {
 	text, inParts := r.Parts(o.Key, 0)
 	if !inParts {
-		return o.read(r)
+		return o.ReadKey(r)
 	}
-	res := o.read(r.Outlines())
+	res := o.ReadKey(r.Outlines())
 	from, to := o.Within(text.Len())
 	res.Value = copyPart(text, from, to)
 	return res
 }
 
 func (o Stat) onParts(r RecordsInParts) Result {
-	res := o.read(r.Outlines())
+	res := o.ReadKey(r.Outlines())
 	res.Number = int64(r.Length(o.Key))
 	return res
 }
@@ -87,7 +87,7 @@ func (o Set) onParts(r RecordsInParts) Result    { return o.apply(o.Cond.needs(r
 
 // needs returns the records for an operation that looks at a value only through its condition.
 func (c Cond) needs(r RecordsInParts, key []byte) Records {
-	if !c.tells() || c.failsByLength(r, key) {
+	if !c.Tells() || c.failsByLength(r, key) {
 		return r.Outlines()
 	}
 	return r

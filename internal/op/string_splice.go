@@ -24,7 +24,7 @@ const AtEnd = -1
 func (Splice) Code() Code               { return CodeSplice }
 func (Splice) NumSlots() int            { return 1 }
 func (o Splice) KeyAt(Hash, int) []byte { return o.Key }
-func (o Splice) valueBytes() int        { return len(o.Part) + len(o.Mask) }
+func (o Splice) ValueBytes() int        { return len(o.Part) + len(o.Mask) }
 
 func (o Splice) Check(l Limits) *Error {
 	switch err := l.CheckKey(o.Key); {
@@ -41,12 +41,12 @@ func (o Splice) Check(l Limits) *Error {
 }
 
 func (o Splice) AppendTo(b []byte) []byte {
-	b = appendBytes(appendInt(appendBytes(b, o.Key), o.At), o.Part)
-	return appendInt(appendBytes(b, o.Mask), o.Max)
+	b = AppendBytes(AppendInt(AppendBytes(b, o.Key), o.At), o.Part)
+	return AppendInt(AppendBytes(b, o.Mask), o.Max)
 }
 
-func (r *reader) splice() Op {
-	return Splice{Key: r.bytes("key"), At: r.int("at"), Part: r.bytes("part"), Mask: r.bytes("mask"), Max: r.int("max")}
+func (r *Decoder) splice() Op {
+	return Splice{Key: r.Bytes("key"), At: r.Int("at"), Part: r.Bytes("part"), Mask: r.Bytes("mask"), Max: r.Int("max")}
 }
 
 // Apply checks the operation once more: a log must not hold a position that no value can have.
@@ -90,7 +90,7 @@ func (o Splice) apply(s Records) Result {
 	}
 	o.writeOver(value[at:end])
 	rec.Value = value
-	return store(s, o.Key, rec, res)
+	return StoreResult(s, o.Key, rec, res)
 }
 
 func (Splice) tooLong(size int, limit int64) Result {

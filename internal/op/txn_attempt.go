@@ -1,6 +1,9 @@
 package op
 
-import "bytes"
+import (
+	"bytes"
+	"encoding/binary"
+)
 
 // A transaction over several groups is carried out by a node, its coordinator, in
 // attempts. Each other group prepares its part: it locks the keys and keeps what is to
@@ -62,26 +65,26 @@ type GroupIndex struct {
 	Index uint64 `codec:"index"`
 }
 
-// same reports whether b is the same attempt at the same transaction.
-func (a Attempt) same(b Attempt) bool { return a.Number == b.Number && bytes.Equal(a.ID, b.ID) }
+// Same reports whether b is the same attempt at the same transaction.
+func (a Attempt) Same(b Attempt) bool { return a.Number == b.Number && bytes.Equal(a.ID, b.ID) }
 
-func (a Attempt) check() *Error {
+func (a Attempt) Check() *Error {
 	if a.Home >= Slots {
 		return Invalid("home", "is %d; the last slot is %d", a.Home, Slots-1)
 	}
-	return checkTxnID(a.ID)
+	return CheckTxnID(a.ID)
 }
 
-func checkTxnID(id []byte) *Error {
+func CheckTxnID(id []byte) *Error {
 	if len(id) != TxnIDSize {
 		return Invalid("id", "has %d bytes; a transaction's has %d", len(id), TxnIDSize)
 	}
 	return nil
 }
 
-// timely refuses an attempt that is too late, or whose deadline no clock near the
+// Timely refuses an attempt that is too late, or whose deadline no clock near the
 // group's can have given.
-func (a Attempt) timely(now int64) *Error {
+func (a Attempt) Timely(now int64) *Error {
 	switch {
 	case now > a.Deadline:
 		return Unavailable("the transaction's deadline passed %d ms ago", now-a.Deadline)
@@ -91,39 +94,39 @@ func (a Attempt) timely(now int64) *Error {
 	return nil
 }
 
-// appendTo appends [id, number, home, deadline].
-func (a Attempt) appendTo(b []byte) []byte {
-	b = appendBytes(appendArray(b, 4), a.ID)
-	b = appendUint(appendUint(b, a.Number), uint64(a.Home))
-	return appendInt(b, a.Deadline)
+// AppendTo appends [id, number, home, deadline].
+func (a Attempt) AppendTo(b []byte) []byte {
+	b = AppendBytes(AppendArray(b, 4), a.ID)
+	b = AppendUint(AppendUint(b, a.Number), uint64(a.Home))
+	return AppendInt(b, a.Deadline)
 }
 
-func (r *reader) attempt() Attempt {
-	r.tuple("attempt", 4)
-	return Attempt{ID: r.bytes("id"), Number: r.uint("number"), Home: r.slot("home"), Deadline: r.int("deadline")}
+func (r *Decoder) Attempt() Attempt {
+	r.Tuple("attempt", 4)
+	return Attempt{ID: r.Bytes("id"), Number: r.Uint("number"), Home: r.Slot("home"), Deadline: r.Int("deadline")}
 }
 
-// appendOfPart appends the attempt, or [attempt] for a lean part.
-func (a Attempt) appendOfPart(b []byte, lean bool) []byte {
+// AppendOfPart appends the attempt, or [attempt] for a lean part.
+func (a Attempt) AppendOfPart(b []byte, lean bool) []byte {
 	if lean {
-		b = appendArray(b, 1)
+		b = AppendArray(b, 1)
 	}
-	return a.appendTo(b)
+	return a.AppendTo(b)
 }
 
-func (r *reader) attemptOfPart() (a Attempt, lean bool) {
+func (r *Decoder) AttemptOfPart() (a Attempt, lean bool) {
 	const arrayOfOne = 0x91
 	lean = len(r.b) > 0 && r.b[0] == arrayOfOne
 	if lean {
-		r.tuple("attempt", 1)
+		r.Tuple("attempt", 1)
 	}
-	return r.attempt(), lean
+	return r.Attempt(), lean
 }
 
-func (r *reader) slot(field string) uint16 {
-	slot := r.uint(field)
+func (r *Decoder) Slot(field string) uint16 {
+	slot := r.Uint(field)
 	if slot >= Slots {
-		r.fail("%s: slot %d is over the last one, %d", field, slot, Slots-1)
+		r.Fail("%s: slot %d is over the last one, %d", field, slot, Slots-1)
 		return 0
 	}
 	return uint16(slot)
@@ -131,5 +134,21 @@ func (r *reader) slot(field string) uint16 {
 
 // Locked returns the refusal for a key that a transaction has locked.
 func Locked(key []byte) *Error {
-	return &Error{Kind: KindLocked, Message: "a transaction has locked the key " + quoted(key)}
+	return &Error{Kind: KindLocked, Message: "a transaction has locked the key " + Quoted(key)}
 }
+
+// A group that was reset has forgotten its decisions, and must not take them for aborts: other groups would keep the values that a committed
+// transaction has replaced. So it answers Undecided for an attempt that may be older than the reset, and never decides it. The other groups
+// then remove what they were to write, see txnop.Finish. See docs/decisions/0122-resets.md.
+
+// ResetKey is the key of a record with the time of the group's last reset. The child of a split has it too.
+var ResetKey = AttachedKey(0, TermKind, []byte("reset"))
+
+// ResetAfter reports whether the group was reset at a time or later.
+func ResetAfter(s State, time int64) bool {
+	rec, _ := s.Peek(ResetKey)
+	return len(rec.Value) == 8 && int64(binary.BigEndian.Uint64(rec.Value)) >= time
+}
+
+// MayBeForgotten reports whether an attempt may have been decided before a reset. No group decides one whose deadline is further ahead.
+func (a Attempt) MayBeForgotten(s State) bool { return ResetAfter(s, a.Deadline-MaxTxnSkew) }

@@ -23,7 +23,7 @@ func (o EndTxns) Check(Limits) *Error {
 		return Invalid("transactions", "are %d; an operation has 1 to %d", len(o.Txns), MaxEndedTxns)
 	}
 	for _, t := range o.Txns {
-		if err := (Attempt{ID: t.ID, Home: t.Home}).check(); err != nil {
+		if err := (Attempt{ID: t.ID, Home: t.Home}).Check(); err != nil {
 			return err
 		}
 		if t.Outcome != Committed && t.Outcome != Aborted {
@@ -34,18 +34,9 @@ func (o EndTxns) Check(Limits) *Error {
 }
 
 func (o EndTxns) AppendTo(b []byte) []byte {
-	return appendList(b, o.Txns, func(b []byte, t EndedTxn) []byte {
-		return appendUint(appendUint(appendBytes(appendArray(b, 3), t.ID), uint64(t.Home)), uint64(t.Outcome))
+	return AppendList(b, o.Txns, func(b []byte, t EndedTxn) []byte {
+		return AppendUint(AppendUint(AppendBytes(AppendArray(b, 3), t.ID), uint64(t.Home)), uint64(t.Outcome))
 	})
-}
-
-func (r *reader) endTxns() Op {
-	var o EndTxns
-	for range r.list("transactions", MaxEndedTxns) {
-		r.tuple("transaction", 3)
-		o.Txns = append(o.Txns, EndedTxn{ID: r.bytes("id"), Home: r.slot("home"), Outcome: Outcome(r.uint("outcome"))})
-	}
-	return o
 }
 
 // Apply remembers the outcomes.

@@ -31,7 +31,7 @@ type Transactions interface {
 type Part struct {
 	Attempt  Attempt
 	Finished bool
-	Lean     bool     // see [Prepare]. Its values count only once towards the limit
+	Lean     bool     // see txnop.Prepare. Its values count only once towards the limit
 	Keys     [][]byte // locked: compared, read or written
 	Effects  []Effect // on some of Keys
 	Answer   Result   // to whoever repeats the last request
@@ -50,27 +50,27 @@ func (p Part) Writes(key []byte) bool {
 	return slices.ContainsFunc(p.Effects, func(e Effect) bool { return bytes.Equal(e.Key, key) })
 }
 
-// maxEffects is how many keys and pages a transaction can name.
-const maxEffects = 1 << 21
+// MaxEffects is how many keys and pages a transaction can name.
+const MaxEffects = 1 << 21
 
 // AppendTo appends [attempt, finished, [key…], [[key, removes, value, deadline, protected]…], answer]. The value of an
 // effect that amends is nil.
 func (p Part) AppendTo(b []byte) []byte {
-	size := bytesOf(p.Keys) + 3*len(p.Keys)
+	size := BytesOf(p.Keys) + 3*len(p.Keys)
 	for i := range p.Effects {
-		size += len(p.Effects[i].Key) + len(p.Effects[i].Record.Value) + partCost/2
+		size += len(p.Effects[i].Key) + len(p.Effects[i].Record.Value) + PartCost/2
 	}
 	b = slices.Grow(b, size)
-	b = appendBool(p.Attempt.appendOfPart(appendArray(b, 5), p.Lean), p.Finished)
-	b = appendArray(appendKeys(b, p.Keys), len(p.Effects))
+	b = AppendBool(p.Attempt.AppendOfPart(AppendArray(b, 5), p.Lean), p.Finished)
+	b = AppendArray(AppendKeys(b, p.Keys), len(p.Effects))
 	for _, e := range p.Effects {
-		b = appendBool(appendBytes(appendArray(b, 5), e.Key), e.Removes)
+		b = AppendBool(AppendBytes(AppendArray(b, 5), e.Key), e.Removes)
 		if e.Amends {
-			b = append(b, mpNil)
+			b = append(b, EncodedNil)
 		} else {
-			b = appendValue(b, e.Record.Value, e.Record.Compressed)
+			b = AppendValue(b, e.Record.Value, e.Record.Compressed)
 		}
-		b = appendInt(b, e.Record.Deadline)
+		b = AppendInt(b, e.Record.Deadline)
 		b = appendProtection(b, &e.Record)
 	}
 	return p.Answer.AppendTo(b)
@@ -78,10 +78,10 @@ func (p Part) AppendTo(b []byte) []byte {
 
 // DecodePart returns the part that b holds. It aliases b.
 func DecodePart(b []byte) (Part, error) {
-	r := newReader(b)
-	r.tuple("part", 5)
-	attempt, lean := r.attemptOfPart()
-	p := Part{Attempt: attempt, Lean: lean, Finished: r.bool("finished"), Keys: r.keysUpTo(2 * maxTxnList)}
+	r := NewDecoder(b)
+	r.Tuple("part", 5)
+	attempt, lean := r.AttemptOfPart()
+	p := Part{Attempt: attempt, Lean: lean, Finished: r.Bool("finished"), Keys: r.KeysUpTo(2 * MaxTxnList)}
 	const least = 8 // bytes of an effect
 	n := r.array("effects")
 	for p.Effects = slices.Grow(p.Effects, min(n, len(r.b)/least)); n > 0 && r.err == nil; n-- {
@@ -91,14 +91,14 @@ func DecodePart(b []byte) (Part, error) {
 	return p, r.done()
 }
 
-func (r *reader) effect(lean bool) Effect {
-	r.tuple("effect", 5)
-	e := Effect{Key: r.bytes("key"), Removes: r.bool("removes")}
-	e.Amends = lean && r.null()
+func (r *Decoder) effect(lean bool) Effect {
+	r.Tuple("effect", 5)
+	e := Effect{Key: r.Bytes("key"), Removes: r.Bool("removes")}
+	e.Amends = lean && r.Null()
 	if !e.Amends {
-		e.Record.Value, e.Record.Compressed = r.value(e.Key)
+		e.Record.Value, e.Record.Compressed = r.Value(e.Key)
 	}
-	e.Record.Deadline = r.int("deadline")
+	e.Record.Deadline = r.Int("deadline")
 	protection := r.protection()
 	e.Record.Rationed, e.Record.Tree, e.Record.Lock = protection == protectRationed, protection == protectTree, protection == protectLock
 	e.Record.Protected = protection == 1 || e.Record.Rationed || e.Record.isCollection() || e.Record.Lock
@@ -118,28 +118,40 @@ type Decision struct {
 
 // AppendTo appends [attempt, outcome, [slot…], ends, answer].
 func (d Decision) AppendTo(b []byte) []byte {
-	b = appendUint(d.Attempt.appendTo(appendArray(b, 5)), uint64(d.Outcome))
-	return d.Answer.AppendTo(appendInt(appendSlots(b, d.Participants), d.Ends))
+	b = AppendUint(d.Attempt.AppendTo(AppendArray(b, 5)), uint64(d.Outcome))
+	return d.Answer.AppendTo(AppendInt(AppendSlots(b, d.Participants), d.Ends))
 }
 
 // DecodeDecision returns the decision that b holds. It aliases b.
 func DecodeDecision(b []byte) (Decision, error) {
-	r := newReader(b)
-	r.tuple("decision", 5)
-	d := Decision{Attempt: r.attempt(), Outcome: Outcome(r.uint("outcome")), Participants: r.participants()}
-	d.Ends, d.Answer = r.int("ends"), r.result(true)
+	r := NewDecoder(b)
+	r.Tuple("decision", 5)
+	d := Decision{Attempt: r.Attempt(), Outcome: Outcome(r.Uint("outcome")), Participants: r.Participants()}
+	d.Ends, d.Answer = r.Int("ends"), r.result(true)
 	return d, r.done()
 }
 
-func appendSlots(b []byte, slots []uint16) []byte {
-	return appendList(b, slots, func(b []byte, slot uint16) []byte { return appendUint(b, uint64(slot)) })
+func AppendSlots(b []byte, slots []uint16) []byte {
+	return AppendList(b, slots, func(b []byte, slot uint16) []byte { return AppendUint(b, uint64(slot)) })
 }
 
-func (r *reader) participants() (slots []uint16) {
-	for range r.list("participants", Slots) {
-		slots = append(slots, r.slot("participant"))
+func (r *Decoder) Participants() (slots []uint16) {
+	for range r.List("participants", Slots) {
+		slots = append(slots, r.Slot("participant"))
 	}
 	return slots
 }
 
-func quoted(key []byte) string { return fmt.Sprintf("%q", key) }
+func Quoted(key []byte) string { return fmt.Sprintf("%q", key) }
+
+// AnswerTo tells an attempt what became of it. Found reports that another attempt at the
+// same transaction was committed.
+func (d Decision) AnswerTo(a Attempt) Result {
+	switch {
+	case d.Outcome != Committed:
+		return Result{Number: int64(Aborted)}
+	case !d.Attempt.Same(a):
+		return Result{Number: int64(Aborted), Found: true}
+	}
+	return Result{Number: int64(Committed), Results: d.Answer.Results}
+}

@@ -7,40 +7,40 @@ import (
 
 // A write of several operations first runs them on an overlay, unless they cannot fail. So it changes all records or none.
 
-// applyAll runs the operations in order, all of them or none: it rehearses them
+// ApplyAll runs the operations in order, all of them or none: it rehearses them
 // first. The error is that of the first one that would be refused; one whose
 // condition does not hold counts as refused, since it is part of a whole.
-func applyAll(s State, ops []Op, quiet bool) ([]Result, *Error) {
-	if err := withinQuotas(s, ops); err != nil {
+func ApplyAll(s State, ops []Op, quiet bool) ([]Result, *Error) {
+	if err := WithinQuotas(s, ops); err != nil {
 		return nil, err
 	}
-	if !succeed(s, ops, 0) {
-		rehearsal := newTrialOverlay(s)
+	if !Succeed(s, ops, 0) {
+		rehearsal := NewTrialOverlay(s)
 		rehearsal.brief, rehearsal.quiet = true, true
-		if _, err := rehearse(rehearsal, ops); err != nil {
+		if _, err := Rehearse(rehearsal, ops); err != nil {
 			return nil, err
 		}
 	}
-	return runTogether(s, ops, quiet), nil
+	return RunTogether(s, ops, quiet), nil
 }
 
-// tryAll rehearses operations that must leave spare bytes. It returns the payload of their results.
-func tryAll(s State, ops []Op, spare int64) (payload int, err *Error) {
-	rehearsal := newTrialOverlay(s)
+// TryAll rehearses operations that must leave spare bytes. It returns the payload of their results.
+func TryAll(s State, ops []Op, spare int64) (payload int, err *Error) {
+	rehearsal := NewTrialOverlay(s)
 	rehearsal.grown = spare
 	rehearsal.quiet = true
-	_, err = rehearse(rehearsal, ops)
+	_, err = Rehearse(rehearsal, ops)
 	return rehearsal.payload, err
 }
 
-// effectsOf rehearses operations, and returns what they would do to each record. That is valid until the next change. If it is quiet, it
+// EffectsOf rehearses operations, and returns what they would do to each record. That is valid until the next change. If it is quiet, it
 // returns no results. lean is as in [Part].
-func effectsOf(s State, ops []Op, quiet, lean bool) (effects []Effect, results []Result, err *Error) {
-	if err := withinQuotas(s, ops); err != nil {
+func EffectsOf(s State, ops []Op, quiet, lean bool) (effects []Effect, results []Result, err *Error) {
+	if err := WithinQuotas(s, ops); err != nil {
 		return nil, nil, err
 	}
 	rehearsal := &overlay{State: s, changed: make(map[string]*change, len(ops)), order: make([]string, 0, len(ops)), quiet: quiet}
-	results, err = rehearse(rehearsal, ops)
+	results, err = Rehearse(rehearsal, ops)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -54,8 +54,8 @@ func effectsOf(s State, ops []Op, quiet, lean bool) (effects []Effect, results [
 	return effects, results, nil
 }
 
-// reserveOnly keeps room for records, if s is a rehearsal that need not keep them.
-func reserveOnly(s State, grow int64) (reserved bool, err *Error) {
+// ReserveOnly keeps room for records, if s is a rehearsal that need not keep them.
+func ReserveOnly(s State, grow int64) (reserved bool, err *Error) {
 	rehearsal, rehearsed := s.(*overlay)
 	if !rehearsed || !rehearsal.brief {
 		return false, nil
@@ -64,14 +64,14 @@ func reserveOnly(s State, grow int64) (reserved bool, err *Error) {
 	return true, rehearsal.fits()
 }
 
-// runTogether runs operations that are known to succeed. If it is quiet, it returns no results.
-func runTogether(s State, ops []Op, quiet bool) (results []Result) {
+// RunTogether runs operations that are known to succeed. If it is quiet, it returns no results.
+func RunTogether(s State, ops []Op, quiet bool) (results []Result) {
 	if !quiet {
 		results = make([]Result, len(ops))
 	}
-	together(s, func() {
+	Together(s, func() {
 		for i, o := range ops {
-			if res := run(s, o); !quiet {
+			if res := Run(s, o); !quiet {
 				results[i] = res
 			}
 		}
@@ -81,19 +81,19 @@ func runTogether(s State, ops []Op, quiet bool) (results []Result) {
 
 // sure is an operation that can only fail if there is no room.
 type sure interface {
-	// grows returns how many bytes must stay that are new, at most. It returns false if the operation can fail for other reasons.
-	grows(s State) (int64, bool)
+	// Grows returns how many bytes must stay that are new, at most. It returns false if the operation can fail for other reasons.
+	Grows(s State) (int64, bool)
 }
 
-// succeed reports whether the operations cannot fail, as far as that can be seen at once. They must leave spare bytes.
-func succeed(s State, ops []Op, spare int64) bool {
+// Succeed reports whether the operations cannot fail, as far as that can be seen at once. They must leave spare bytes.
+func Succeed(s State, ops []Op, spare int64) bool {
 	all := spare
 	for _, o := range ops {
 		x, ok := o.(sure)
 		if !ok {
 			return false
 		}
-		grow, ok := x.grows(s)
+		grow, ok := x.Grows(s)
 		if !ok {
 			return false
 		}
@@ -102,9 +102,9 @@ func succeed(s State, ops []Op, spare int64) bool {
 	return s.Fits(all)
 }
 
-// rehearse returns the results that the operations would have, or why they, or an
+// Rehearse returns the results that the operations would have, or why they, or an
 // answer that holds all their results, would fail.
-func rehearse(s *overlay, ops []Op) (results []Result, err *Error) {
+func Rehearse(s *overlay, ops []Op) (results []Result, err *Error) {
 	if !s.quiet {
 		results = make([]Result, len(ops))
 	}
@@ -113,7 +113,7 @@ func rehearse(s *overlay, ops []Op) (results []Result, err *Error) {
 	uses := lastUses{ops: ops, hash: s.SlotHash()}
 	for i, o := range ops {
 		known := len(s.order)
-		res := run(s, o)
+		res := Run(s, o)
 		if s.trial && s.grown > keptInRehearsal && uses.isLast(i) {
 			s.dropValues(s.order[known:])
 		}
@@ -122,7 +122,7 @@ func rehearse(s *overlay, ops []Op) (results []Result, err *Error) {
 		}
 		s.payload += res.Payload()
 		if size += res.Payload(); i >= MaxTxnCommands && i < MaxTxnKeys {
-			size += partCost
+			size += PartCost
 		}
 		switch {
 		case res.Err != nil:
@@ -132,7 +132,7 @@ func rehearse(s *overlay, ops []Op) (results []Result, err *Error) {
 		case res.Unmet:
 			return nil, &Error{Kind: KindConflict, Field: "cond", Message: fmt.Sprintf("of operation %d (%s) does not hold", i, o.Code())}
 		case size > MaxPayload:
-			return nil, errAnswerTooLarge()
+			return nil, ErrAnswerTooLarge()
 		}
 	}
 	return results, nil
@@ -170,11 +170,11 @@ func (u *lastUses) isLast(i int) bool {
 
 func (u *lastUses) keyAt(i int) []byte { return u.ops[i].(Keyful).KeyAt(u.hash, 0) }
 
-func errAnswerTooLarge() *Error {
+func ErrAnswerTooLarge() *Error {
 	return Invalid("txn", "its answer would exceed %d bytes; read fewer values", MaxPayload)
 }
 
-func run(s State, o Op) Result {
+func Run(s State, o Op) Result {
 	if write, ok := o.(Write); ok {
 		return write.Apply(s)
 	}

@@ -15,7 +15,7 @@ type Ticket struct {
 	// A Quiet transaction has neither Results nor Items, since its sender has computed the replies.
 	Quiet     bool
 	Overdraft Overdraft
-	// Due is as in [DueOf].
+	// Due is as in txnop.DueOf.
 	Due int64
 }
 
@@ -35,22 +35,14 @@ func (t Ticket) Compare(slot uint16) Compare {
 	return Compare{Key: AttachedKey(slot, TicketKind, name), Cond: Cond{Kind: CondAbsent}}
 }
 
-// ticketOf returns the ticket among the compares of a transaction, or the zero Ticket.
-func ticketOf(compares []Compare) Ticket {
-	if len(compares) == 0 {
-		return Ticket{}
-	}
-	return ticketAt(compares[len(compares)-1].Key)
-}
-
-// ticketAt returns the ticket that a key encodes, or the zero Ticket.
-func ticketAt(key []byte) Ticket {
-	const withoutDue = attachedHead + 1 + 8
+// TicketAt returns the ticket that a key encodes, or the zero Ticket.
+func TicketAt(key []byte) Ticket {
+	const withoutDue = AttachedHead + 1 + 8
 	if KindOf(key) != TicketKind || len(key) != withoutDue && len(key) != withoutDue+8 {
 		return Ticket{}
 	}
-	letter := strings.IndexByte(ticketLetters, key[attachedHead])
-	reservation := binary.BigEndian.Uint64(key[attachedHead+1:])
+	letter := strings.IndexByte(ticketLetters, key[AttachedHead])
+	reservation := binary.BigEndian.Uint64(key[AttachedHead+1:])
 	if letter < 0 || reservation == 0 {
 		return Ticket{}
 	}
@@ -61,20 +53,7 @@ func ticketAt(key []byte) Ticket {
 	return t
 }
 
-// UnderReservation returns the compare of a [Ticket] without an overdraft.
-func UnderReservation(slot uint16, id uint64, quiet bool) Compare {
-	return Ticket{Reservation: id, Quiet: quiet}.Compare(slot)
-}
-
-// ReservationOf returns the reservation that the compares of a transaction name, or 0.
-func ReservationOf(compares []Compare) uint64 { return ticketOf(compares).Reservation }
-
-func quiet(compares []Compare) bool { return ticketOf(compares).Quiet }
-
-// Quiet reports whether the transaction has a quiet [Ticket].
-func (o Txn) Quiet() bool { return quiet(o.Compares) }
-
 // Quiet reports whether the part is prepared, and its transaction has a quiet [Ticket].
 func (p Part) Quiet() bool {
-	return slices.ContainsFunc(p.Keys, func(key []byte) bool { return ticketAt(key).Quiet })
+	return slices.ContainsFunc(p.Keys, func(key []byte) bool { return TicketAt(key).Quiet })
 }

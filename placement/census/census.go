@@ -9,16 +9,17 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
 // hasRecords reports whether a replica's counts mean anything: it is neither cold nor waking.
-func hasRecords(r *op.ReplicaStatus) bool { return !r.Cold && !r.Waking }
+func hasRecords(r *clusterop.ReplicaStatus) bool { return !r.Cold && !r.Waking }
 
 // Check returns an error that matches op.ErrUnavailable if no node reports the records of some group.
-func Check(m placement.Map, nodes []op.NodeStatus) error {
+func Check(m placement.Map, nodes []clusterop.NodeStatus) error {
 	reported := map[uint64]bool{}
-	for _, replicas := range op.ReplicasByGroup(nodes) {
+	for _, replicas := range clusterop.ReplicasByGroup(nodes) {
 		reported[replicas[0].Group] = slices.ContainsFunc(replicas, hasRecords)
 	}
 	for _, g := range m.Groups {

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/auth/login"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -28,7 +29,7 @@ func (c Configure) Latest(ctx context.Context) (Cluster, error) {
 
 // Wish is the value that a flag or a directive has for a setting, at a start of its node.
 type Wish struct {
-	op.SetConfig
+	clusterop.SetConfig
 	Edited bool   // it differs from the node's last start
 	Since  uint64 // see Cluster
 	Fills  bool   // it also applies without an edit, unless somebody has changed the setting

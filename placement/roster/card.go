@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement/portrange"
 )
 
@@ -50,12 +50,12 @@ type Claim struct {
 type Figures struct {
 	Progress Progress `codec:"progress"`
 
-	Applied       uint64              `codec:"applied"`          // the index that the counts show
-	Locked        bool                `codec:"locked,omitempty"` // they may lack a prepared transaction
-	Keys          int64               `codec:"keys"`
-	Expiring      int64               `codec:"expiring"`
-	Databases     *op.DatabaseCounts  `codec:"databases,omitempty"`      // see op.ReplicaStatus
-	HighDatabases *[]op.DatabaseCount `codec:"high_databases,omitempty"` // see op.ReplicaStatus
+	Applied       uint64                     `codec:"applied"`          // the index that the counts show
+	Locked        bool                       `codec:"locked,omitempty"` // they may lack a prepared transaction
+	Keys          int64                      `codec:"keys"`
+	Expiring      int64                      `codec:"expiring"`
+	Databases     *clusterop.DatabaseCounts  `codec:"databases,omitempty"`      // see clusterop.ReplicaStatus
+	HighDatabases *[]clusterop.DatabaseCount `codec:"high_databases,omitempty"` // see clusterop.ReplicaStatus
 }
 
 // Progress says how much of a group's log its replicas have stored.

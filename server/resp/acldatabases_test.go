@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
@@ -37,7 +39,7 @@ func forEachTenancy(t *testing.T, test func(tenancy)) {
 		t.Run(rule, func(t *testing.T) {
 			x := tenancy{T: t, node: newTestNode(t), db: db}
 			x.node.look = func(op.Lookup) bool { return true }
-			changeAndWait(t, x.node, op.SetConfig{Name: "databases", Value: "1024"})
+			changeAndWait(t, x.node, clusterop.SetConfig{Name: "databases", Value: "1024"})
 			_, x.addr = startServer(t, ServerConfig{Node: x.node, Users: x.node.Users()})
 			x.admin = dial(t, x.addr)
 			for _, line := range []string{
@@ -139,7 +141,7 @@ func TestATenantReachesNoOtherDatabase(t *testing.T) {
 
 func TestATenantHearsOnlyOfItsOwnKeys(t *testing.T) {
 	forEachTenancy(t, func(x tenancy) {
-		changeAndWait(x.T, x.node, op.SetConfig{Name: "notify-keyspace-events", Value: "E$"})
+		changeAndWait(x.T, x.node, clusterop.SetConfig{Name: "notify-keyspace-events", Value: "E$"})
 		subscriber := x.connect()
 		subscriber.want("PSUBSCRIBE *", "[psubscribe * :1]")
 		tracker := x.connect()
@@ -190,8 +192,8 @@ func TestATenantFlushesOnlyItsDatabaseInTransactions(t *testing.T) {
 func TestOtherProtocolsGiveATenantNothing(t *testing.T) {
 	forEachTenancy(t, func(x tenancy) {
 		u := x.node.Users().WithoutSecret("site")
-		for _, o := range []op.Op{op.Get{Key: []byte("secret")}, op.Get{Key: []byte(x.key("k"))}, op.Status{}, op.History{}} {
-			if op.Forbids(o, u) == nil {
+		for _, o := range []op.Op{op.Get{Key: []byte("secret")}, op.Get{Key: []byte(x.key("k"))}, clusterop.Status{}, clusterop.History{}} {
+			if opcodec.Forbids(o, u) == nil {
 				x.Errorf("%s is allowed", o.Code())
 			}
 		}
@@ -237,7 +239,7 @@ func TestRulesChooseDatabases(t *testing.T) {
 
 func TestATenantIsToldItsOwnRemovals(t *testing.T) {
 	forEachTenancy(t, func(x tenancy) {
-		changeAndWait(x.T, x.node, op.SetRule{Rule: rule.Rule{Prefix: string(database.Prefix(x.db)), Evict: "lru", MaxBytes: 1 << 20}})
+		changeAndWait(x.T, x.node, clusterop.SetRule{Rule: rule.Rule{Prefix: string(database.Prefix(x.db)), Evict: "lru", MaxBytes: 1 << 20}})
 		site := x.connect()
 		// Expiry and the end of a loan happen in the background.
 		await := func(do func(string) string, expired int, evicted func() int) {
@@ -274,7 +276,7 @@ func TestATenantIsToldItsOwnRemovals(t *testing.T) {
 func TestATenantIsToldItsOwnPolicyAndLimit(t *testing.T) {
 	forEachTenancy(t, func(x tenancy) {
 		x.admin.want("CONFIG SET maxmemory-policy noeviction", "+OK")
-		changeAndWait(x.T, x.node, op.SetRule{Rule: rule.Rule{Prefix: string(database.Prefix(x.db)), Evict: "lru", MaxBytes: 2 << 20}})
+		changeAndWait(x.T, x.node, clusterop.SetRule{Rule: rule.Rule{Prefix: string(database.Prefix(x.db)), Evict: "lru", MaxBytes: 2 << 20}})
 		site := x.connect()
 		for line, parts := range map[string][]string{
 			"INFO memory":                 {"maxmemory_policy:allkeys-lru", "maxmemory:2097152", "used_memory:0"},

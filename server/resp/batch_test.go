@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/server/resp/script"
 )
 
@@ -81,7 +82,7 @@ func TestScriptsThatArriveTogetherShareATransaction(t *testing.T) {
 	c.eval("SCRIPT", "LOAD", increment)
 	var txns atomic.Int64
 	node.setHold(func(req op.Request) bool {
-		if _, ok := req.Op.(op.Txn); ok {
+		if _, ok := req.Op.(txnop.Txn); ok {
 			txns.Add(1)
 		}
 		return false
@@ -108,7 +109,7 @@ func TestSharedCommitsStaySmall(t *testing.T) {
 	c := connectWithSessions(t, node, here, elsewhere)
 	const calls, keys = 4, 600
 	node.setHold(func(req op.Request) bool {
-		if txn, ok := req.Op.(op.Txn); ok && len(txn.Then) > 2*keys {
+		if txn, ok := req.Op.(txnop.Txn); ok && len(txn.Then) > 2*keys {
 			t.Errorf("a commit of %d keys, want those of two scripts at most", len(txn.Then))
 		}
 		return false

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // modelSet has the scores of members.
@@ -111,7 +112,7 @@ func TestIntersectionIsValidatedAgainstASetThatItHasNotRead(t *testing.T) {
 	c.want("SADD {a}large"+numbers("%d", 1000), ":1000")
 	c.want("SET {a}result old", "+OK")
 	node.setHold(func(req op.Request) bool {
-		if _, commits := req.Op.(op.Txn); commits {
+		if _, commits := req.Op.(txnop.Txn); commits {
 			node.Do(op.Request{Op: op.Set{Key: []byte("{a}large"), Value: []byte("text")}})
 		}
 		return false

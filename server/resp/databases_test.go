@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -111,7 +112,7 @@ func TestFlushesKeepWhatRulesProtect(t *testing.T) {
 	for flush, want := range map[string]string{"FLUSHALL": "[nil v nil v nil]", "FLUSHDB": "[nil v nil v v]"} {
 		node := newTestNode(t)
 		for _, r := range []rule.Rule{{Prefix: "job:", NoFlush: true}, {Prefix: "job:log:"}, {Prefix: "@db1:", NoFlush: true}} {
-			if res := within(t, node.Node).Do(t.Context(), op.SetRule{Rule: r}, caller.Options{User: access.System}); res.Err != nil {
+			if res := within(t, node.Node).Do(t.Context(), clusterop.SetRule{Rule: r}, caller.Options{User: access.System}); res.Err != nil {
 				t.Fatal(res.Err)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/pipeline"
@@ -277,7 +277,7 @@ func (c *conn) runLocal(q command.Request, serve handler) {
 	}
 	ended := c.server.admin.Uptime()
 	c.server.stats.Count(q.Usage, &stats.Outcome{Failure: err, Took: ended - q.Begun})
-	c.admin.Record(&q, nil, ended, c.input.Size+len(r.B), op.Stages{})
+	c.admin.Record(&q, nil, ended, c.input.Size+len(r.B), clusterop.Stages{})
 	r.Memory.Set(0)
 	c.addLocalReply(r.B)
 	reuse.Poison(c.scratch[:])

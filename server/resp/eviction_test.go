@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // smallCache returns a client of a node whose groups have 1 MiB each.
@@ -13,7 +13,7 @@ func smallCache(t *testing.T, policy string) *testClient {
 	node := newTestNode(t)
 	c := connect(t, node)
 	c.want("CONFIG SET maxmemory-policy "+policy, "+OK")
-	changeAndWait(t, node, op.SetConfig{Name: "max-bytes", Value: "1MiB"})
+	changeAndWait(t, node, clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"})
 	return c
 }
 

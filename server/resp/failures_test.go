@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
@@ -16,7 +17,7 @@ func TestEachCommandHasOneAnswer(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	node.bend = func(req op.Request, _ op.Result) *op.Error {
-		if o, ok := req.Op.(op.Txn); ok && string(o.KeyAt(op.XXHash, 0)) == "leaderless" {
+		if o, ok := req.Op.(txnop.Txn); ok && string(o.KeyAt(op.XXHash, 0)) == "leaderless" {
 			return op.UnknownOutcome("first line\r\n+OK\r\nsecond line")
 		}
 		return nil

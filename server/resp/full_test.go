@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 )
@@ -64,9 +65,9 @@ func fillEvenly(node *testNode, c *testClient) {
 
 // emptiestGroup returns the group with the fewest bytes per slot.
 func emptiestGroup(node *testNode) uint64 {
-	groups := slices.DeleteFunc(node.Shard.Status().Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 })
-	perSlot := func(r op.ReplicaStatus) int64 { return r.Bytes / int64(node.Map().NumSlots(r.Group)) }
-	return slices.MinFunc(groups, func(a, b op.ReplicaStatus) int { return cmp.Compare(perSlot(a), perSlot(b)) }).Group
+	groups := slices.DeleteFunc(node.Shard.Status().Replicas, func(r clusterop.ReplicaStatus) bool { return r.Group == 0 })
+	perSlot := func(r clusterop.ReplicaStatus) int64 { return r.Bytes / int64(node.Map().NumSlots(r.Group)) }
+	return slices.MinFunc(groups, func(a, b clusterop.ReplicaStatus) int { return cmp.Compare(perSlot(a), perSlot(b)) }).Group
 }
 
 // fillWithLists writes until no group has room for the smallest list.
@@ -89,7 +90,7 @@ func changeAndWait(t *testing.T, node *testNode, change op.Op) {
 	if err := node.Do(op.Request{Op: change}).Err; err != nil {
 		t.Fatal(err)
 	}
-	behind := func(r op.ReplicaStatus) bool {
+	behind := func(r clusterop.ReplicaStatus) bool {
 		return r.Rules != nil && (r.Rules.Applying || r.Rules.Epoch < node.Map().Epoch)
 	}
 	for slices.ContainsFunc(node.Shard.Status().Replicas, behind) {
@@ -99,8 +100,8 @@ func changeAndWait(t *testing.T, node *testNode, change op.Op) {
 
 func TestFullClusterCanBeEmptied(t *testing.T) {
 	t.Parallel()
-	memory := func(mib int64) op.Op { return op.SetConfig{Name: "maxmemory", Value: fmt.Sprint(mib << 20)} }
-	quota := func(mib int64) op.Op { return op.SetRule{Rule: rule.Rule{Prefix: "k", MaxBytes: mib << 20}} }
+	memory := func(mib int64) op.Op { return clusterop.SetConfig{Name: "maxmemory", Value: fmt.Sprint(mib << 20)} }
+	quota := func(mib int64) op.Op { return clusterop.SetRule{Rule: rule.Rule{Prefix: "k", MaxBytes: mib << 20}} }
 	for name, tc := range map[string]struct {
 		policy, events string
 		limit          func(mib int64) op.Op
@@ -156,7 +157,7 @@ func TestFullGroupDeletesManyKeysInAScript(t *testing.T) {
 	const eachKey = "EVAL for\ti=1,20000\tdo\tredis.call(ARGV[1],'{k}'..i,unpack(ARGV,2))end 0 "
 	c.want("CONFIG SET maxmemory-policy noeviction", "+OK")
 	c.want(eachKey+"set 1", "nil")
-	changeAndWait(t, node, op.SetConfig{Name: "max-bytes", Value: "1MiB"})
+	changeAndWait(t, node, clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"})
 	c.want(eachKey+"del", "nil")
 	c.want("DBSIZE", ":0")
 }
@@ -168,7 +169,7 @@ func TestFullGroupsDeleteAThousandKeysAtOnce(t *testing.T) {
 		c := connect(t, node)
 		c.want("CONFIG SET maxmemory-policy noeviction notify-keyspace-events "+events, "+OK")
 		c.want("EVAL for\ti=1,2000\tdo\tredis.call('set','k'..i,('x'):rep(10000))end 0", "nil")
-		changeAndWait(t, node, op.SetConfig{Name: "max-bytes", Value: "1MiB"})
+		changeAndWait(t, node, clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"})
 		c.wantPrefix("SET k0 1", "-OOM")
 		var names strings.Builder
 		for i := range op.MaxKeys {
@@ -187,7 +188,7 @@ func TestRefusedWriteEvictsNothing(t *testing.T) {
 			node := newTestNode(t)
 			c := connect(t, node)
 			c.want("CONFIG SET maxmemory-policy "+policy+" max-value-bytes 16MiB", "+OK")
-			changeAndWait(t, node, op.SetConfig{Name: "max-bytes", Value: "2MiB"})
+			changeAndWait(t, node, clusterop.SetConfig{Name: "max-bytes", Value: "2MiB"})
 			const setAll = "EVAL for\ti=1,ARGV[2]\tdo\tredis.call('set',ARGV[1]..i,('x'):rep(ARGV[3]))end 0 "
 			for round := range 10 {
 				c.want(fmt.Sprint(setAll, round, ": 4000 200"), "nil")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -61,8 +62,8 @@ func TestFlushAllKeepsOnlyAProtectedDatabase(t *testing.T) {
 	t.Parallel()
 	for protected, want := range map[int]string{1: "[v nil nil]", 16: "[nil v nil]"} {
 		node := newTestNode(t)
-		changeAndWait(t, node, op.SetConfig{Name: "databases", Value: "1024"})
-		protect := op.SetRule{Rule: rule.Rule{Prefix: string(database.Prefix(protected)), NoFlush: true}}
+		changeAndWait(t, node, clusterop.SetConfig{Name: "databases", Value: "1024"})
+		protect := clusterop.SetRule{Rule: rule.Rule{Prefix: string(database.Prefix(protected)), NoFlush: true}}
 		if res := within(t, node.Node).Do(t.Context(), protect, caller.Options{User: access.System}); res.Err != nil {
 			t.Fatal(res.Err)
 		}

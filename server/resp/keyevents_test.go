@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // TestSubscribersHearOfKeys, of those kinds of changes that the setting names.
@@ -135,7 +136,7 @@ func TestEventsOfExpiriesAddNothingToATransaction(t *testing.T) {
 	c := dial(t, addr)
 	var operations atomic.Int64
 	node.setHold(func(req op.Request) bool {
-		txn, ok := req.Op.(op.Txn)
+		txn, ok := req.Op.(txnop.Txn)
 		if ok {
 			operations.Add(int64(len(txn.Then)))
 		}
@@ -162,9 +163,9 @@ func TestUnheardEventsAddNothingToTheLog(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		switch o := req.Op.(type) {
-		case op.Txn:
+		case txnop.Txn:
 			sent = append(sent, fmt.Sprintf("txn of %d and %d", len(o.Compares), len(o.Then)))
-		case op.Series:
+		case txnop.Series:
 			sent = append(sent, fmt.Sprintf("series of %d", len(o.Ops)))
 		}
 		return false

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -187,8 +188,8 @@ func TestChangesOfLargeStringsAreWatchedAndTracked(t *testing.T) {
 func TestALargeStringCanChangeButNotGrowWhenFull(t *testing.T) {
 	t.Parallel()
 	for name, limit := range map[string]op.Op{
-		"maxmemory": op.SetConfig{Name: "maxmemory", Value: fmt.Sprint(6 << 20)},
-		"a quota":   op.SetRule{Rule: rule.Rule{Prefix: "k", MaxBytes: 6 << 20}},
+		"maxmemory": clusterop.SetConfig{Name: "maxmemory", Value: fmt.Sprint(6 << 20)},
+		"a quota":   clusterop.SetRule{Rule: rule.Rule{Prefix: "k", MaxBytes: 6 << 20}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 )
 
 func TestLocksWithTokens(t *testing.T) {
@@ -56,7 +57,7 @@ func TestWhoeverHangsUpStopsWaiting(t *testing.T) {
 	first := dial(t, address).do("RR.LOCK l 3600000")[1:]
 	gone := dial(t, address)
 	gone.send("RR.LOCK l 3600000 WAIT 3600000")
-	queue := func() int64 { return node.Do(op.Request{Op: op.ShowLock{Name: []byte("l")}}).Number }
+	queue := func() int64 { return node.Do(op.Request{Op: lockop.ShowLock{Name: []byte("l")}}).Number }
 	for queue() != 2 && t.Context().Err() == nil {
 	}
 	gone.conn.Close()
@@ -77,7 +78,7 @@ func TestAStopDisconnectsClientsThatWaitForALock(t *testing.T) {
 	a, b := dial(t, address), dial(t, address)
 	a.do("RR.LOCK l 600000")
 	b.send("RR.LOCK l 600000 WAIT 600000")
-	for node.Do(op.Request{Op: op.ShowLock{Name: []byte("l")}, Level: op.Linearizable}).Number < 2 {
+	for node.Do(op.Request{Op: lockop.ShowLock{Name: []byte("l")}, Level: op.Linearizable}).Number < 2 {
 		runtime.Gosched()
 	}
 	if err := s.Shutdown(t.Context()); err != nil {

@@ -8,11 +8,12 @@ import (
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // connectWithLongValues returns a client of a node whose max-value-bytes is that of a new cluster.
 func connectWithLongValues(t *testing.T, node *testNode) *testClient {
-	changeAndWait(t, node, op.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(op.MaxValueLimit)})
+	changeAndWait(t, node, clusterop.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(op.MaxValueLimit)})
 	_, addr := startServer(t, ServerConfig{Node: node, CommandTimeout: time.Minute})
 	return dial(t, addr)
 }
@@ -67,7 +68,7 @@ func TestALongValueWithoutMemoryIsRefused(t *testing.T) {
 	t.Parallel()
 	const size = op.MaxValueLimit + 1<<20
 	node := newTestNode(t)
-	changeAndWait(t, node, op.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(op.MaxValueLimit)})
+	changeAndWait(t, node, clusterop.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(op.MaxValueLimit)})
 	spare := new(spareMemory)
 	memory := budget.New(4 << 20)
 	memory.Node = spare

@@ -21,6 +21,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/redis"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -35,7 +36,7 @@ type testNode struct {
 	hold func(req op.Request) bool                     // keeps the request; nil for none
 	held []func()                                      // carry out what is kept
 	bend func(req op.Request, res op.Result) *op.Error // replaces the answer; nil for none
-	slow []byte                                        // the Detail of the answers to writes, see op.Stages; nil: none
+	slow []byte                                        // the Detail of the answers to writes, see clusterop.Stages; nil: none
 	late bool                                          // the replicas here are behind
 	look func(op.Lookup) bool                          // which lookups are answered at once; nil: none
 	kept chan struct{}                                 // gets a token for each that is kept
@@ -300,7 +301,7 @@ func (noReplicas) Reserve(context.Context, uint64, uint64, [][]byte, time.Durati
 	return 0, false
 }
 
-func (noReplicas) CountDatabases(context.Context, uint64, bool, uint64, int, int) ([]op.DatabaseCount, bool) {
+func (noReplicas) CountDatabases(context.Context, uint64, bool, uint64, int, int) ([]clusterop.DatabaseCount, bool) {
 	return nil, false
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/memory/claim"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 )
 
@@ -204,7 +205,7 @@ func TestAStringBeyondTheMemoryIsReadThroughAFile(t *testing.T) {
 	t.Parallel()
 	const size = op.MaxValueLimit + 100
 	node := newTestNode(t)
-	changeAndWait(t, node, op.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(op.MaxValueLimit)})
+	changeAndWait(t, node, clusterop.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(op.MaxValueLimit)})
 	disk := &spareMemory{dir: t.TempDir(), files: make(chan *os.File, 100)}
 	memory := budget.New(12 << 20)
 	memory.Node = disk

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
@@ -67,7 +68,7 @@ func TestATransactionOfUnknownOutcomeIsAskedFor(t *testing.T) {
 	a, b := keysApart(node)
 	lost := 0
 	node.bend = func(req op.Request, res op.Result) *op.Error {
-		if txn, ok := req.Op.(op.Txn); ok && txn.Spans() && res.Err == nil {
+		if txn, ok := req.Op.(txnop.Txn); ok && txn.Spans() && res.Err == nil {
 			lost++
 			return op.UnknownOutcome("the answer is lost")
 		}
@@ -104,7 +105,7 @@ func TestACommitOfUnknownOutcomeIsNotRunAgain(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			node := newTestNode(t)
 			node.bend = func(req op.Request, res op.Result) *op.Error {
-				if _, commits := req.Op.(op.Txn); commits && res.Err == nil {
+				if _, commits := req.Op.(txnop.Txn); commits && res.Err == nil {
 					return op.UnknownOutcome("the answer is lost")
 				}
 				return nil
@@ -169,7 +170,7 @@ func TestAValueChangedInPlaceEndsWhenItDid(t *testing.T) {
 	node := newTestNode(t)
 	kept := 0
 	node.bend = func(req op.Request, res op.Result) *op.Error {
-		txn, ok := req.Op.(op.Txn)
+		txn, ok := req.Op.(txnop.Txn)
 		if !ok || res.Err != nil {
 			return nil
 		}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // TestPipelinesAnswerAsOneByOne sends random commands on few keys in long pipelines to a
@@ -122,7 +123,7 @@ func TestCommandsThatArriveTogetherAreASeries(t *testing.T) {
 	c.want("WRITEORDER key", "+OK")
 	kept := holdWrites(node)
 	c.send("SET {t}a 1", "GET {t}b", "INCR {t}n", "GET {t}a", "APPEND {t}a 2", "STRLEN {t}c")
-	series, ok := (<-kept).(op.Series)
+	series, ok := (<-kept).(txnop.Series)
 	if !ok || len(series.Ops) != 4 || series.Ops[2].Code() != op.CodeGet {
 		t.Errorf("sent %+v, want a series of three writes and a read", series)
 	}
@@ -142,7 +143,7 @@ func TestSearchesAreNotDoneTogether(t *testing.T) {
 	c := connectWithSessions(t, node, "l")
 	var largest atomic.Int64
 	node.setHold(func(req op.Request) bool {
-		if series, ok := req.Op.(op.Series); ok {
+		if series, ok := req.Op.(txnop.Series); ok {
 			largest.Store(max(largest.Load(), int64(len(series.Ops))))
 		}
 		return false
@@ -204,7 +205,7 @@ func TestACommandThatIsRefusedHarmsNoOther(t *testing.T) {
 func TestALongAnswerEndsASeries(t *testing.T) {
 	t.Parallel()
 	c := connect(t, newTestNode(t))
-	value := strings.Repeat("v", op.SeriesAnswer/2)
+	value := strings.Repeat("v", txnop.SeriesAnswer/2)
 	var commands, want []string
 	for i := range 20 {
 		commands = append(commands, "SET a "+value, "GET a", "INCR {a}n")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 )
 
@@ -103,7 +104,7 @@ func TestNoFloodTakesALockAway(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t)
 	c := connect(t, n)
-	if res := n.Do(op.Request{Op: op.SetConfig{Name: "max-bytes", Value: "1MiB"}}); res.Err != nil {
+	if res := n.Do(op.Request{Op: clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"}}); res.Err != nil {
 		t.Fatal(res.Err)
 	}
 	for _, line := range []string{

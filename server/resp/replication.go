@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/pipeline"
@@ -30,7 +30,7 @@ type Observer interface {
 	// Topology must not block.
 	Topology() Topology
 	// Statuses asks some nodes, which may include this one. The status of a node that does not answer has no replicas.
-	Statuses(ctx context.Context, nodes []string) []op.NodeStatus
+	Statuses(ctx context.Context, nodes []string) []clusterop.NodeStatus
 }
 
 // soleMaster is the Observer of a node that knows no others.
@@ -38,7 +38,7 @@ type soleMaster string
 
 func (id soleMaster) Topology() Topology { return Topology{Master: Instance{Node: string(id)}} }
 
-func (soleMaster) Statuses(context.Context, []string) []op.NodeStatus { return nil }
+func (soleMaster) Statuses(context.Context, []string) []clusterop.NodeStatus { return nil }
 
 // progress is what [Replicas] may offer besides. shard.Replicas documents the methods.
 type progress interface {

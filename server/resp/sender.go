@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/functions"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
@@ -54,7 +54,7 @@ func (s sender) ServesReads(key []byte) bool { return s.conn.router.servesReads(
 
 func (s sender) Uptime() time.Duration { return s.conn.server.admin.Uptime() }
 
-func (s sender) Record(q *command.Request, queued []command.Request, ended time.Duration, size int, stages op.Stages) {
+func (s sender) Record(q *command.Request, queued []command.Request, ended time.Duration, size int, stages clusterop.Stages) {
 	s.conn.admin.Record(q, queued, ended, size, stages)
 }
 

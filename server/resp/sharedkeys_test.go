@@ -17,6 +17,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/oracle"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // Several connections send random pipelines over the same keys, so that their units share transactions. Redis then runs the units in their
@@ -68,7 +70,7 @@ func isReadOfExecutor(o op.Op) bool {
 		return o.Inspect
 	case op.GetRange, op.Elements:
 		return true
-	case op.Txn: // of pages
+	case txnop.Txn: // of pages
 		return len(o.Then) > 0 && o.Then[0].Code() == op.CodeGet
 	}
 	return false
@@ -104,7 +106,7 @@ func dialOracle(t *testing.T) *testClient {
 func newSharedKeysRig(t *testing.T, connections int, remote bool) *sharedKeysRig {
 	rig := &sharedKeysRig{t: t, redis: dialOracle(t)}
 	node := newTestNode(t)
-	changeAndWait(t, node, op.SetConfig{Name: "max-value-bytes", Value: strconv.Itoa(op.MaxValueLimit)})
+	changeAndWait(t, node, clusterop.SetConfig{Name: "max-value-bytes", Value: strconv.Itoa(op.MaxValueLimit)})
 	rig.reads = &faultyReads{Replicas: node.Shard.Replicas(), remote: remote}
 	node.bend = rig.reads.answer
 	_, addr := startServer(t, ServerConfig{Node: node, Replicas: rig.reads, CommandTimeout: time.Minute, MaxWait: time.Minute, MaxUnsent: 1 << 30})

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client/direct"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/pipeline"
@@ -66,7 +66,7 @@ func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
 		if err != nil {
 			return err
 		}
-		saved.Groups = slices.DeleteFunc(saved.Groups, func(g op.SavedGroup) bool { return !slices.Contains(view.OwnGroups(), g.Group) })
+		saved.Groups = slices.DeleteFunc(saved.Groups, func(g clusterop.SavedGroup) bool { return !slices.Contains(view.OwnGroups(), g.Group) })
 	}
 	mark := (rand.Text() + rand.Text())[:40]
 	c.session.Closing = true

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 )
 
@@ -116,7 +117,7 @@ func TestRowsAgreeWithPackageCollection(t *testing.T) {
 		if q.Has(command.Write) != verb.Writes() {
 			t.Errorf("%s: the flag Write is %v, want %v", name, q.Has(command.Write), verb.Writes())
 		}
-		frees := op.OverdraftOf(op.Element{Name: []byte(name)}) == op.FullOverdraft
+		frees := txnop.OverdraftOf(op.Element{Name: []byte(name)}) == op.FullOverdraft
 		if verb.Writes() && q.Run == nil && !isSubcommand && q.Has(command.DenyOOM) == frees {
 			t.Errorf("%s: the flag DenyOOM is %v, want %v", name, frees, !frees)
 		}

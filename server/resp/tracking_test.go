@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/transport/readbatch"
 )
 
@@ -77,7 +78,7 @@ func TestWhatGoesByItselfIsTold(t *testing.T) {
 	n := newTestNode(t)
 	_, addr := startServer(t, ServerConfig{Node: n})
 	c, other := tracker(t, addr, ""), dial(t, addr)
-	if res := n.Do(op.Request{Op: op.SetConfig{Name: "max-bytes", Value: "1MiB"}}); res.Err != nil {
+	if res := n.Do(op.Request{Op: clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"}}); res.Err != nil {
 		t.Fatal(res.Err)
 	}
 	other.want("SET ends 1 PX 60000", "+OK")

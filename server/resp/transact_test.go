@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 )
 
@@ -25,7 +26,7 @@ func TestAKeyThatIsSetAndDeletedIsGone(t *testing.T) {
 	node := newTestNode(t)
 	c := connect(t, node)
 	node.setHold(func(req op.Request) bool {
-		if _, ok := req.Op.(op.Txn); ok {
+		if _, ok := req.Op.(txnop.Txn); ok {
 			node.Do(op.Request{Op: op.Set{Key: []byte("{a}k"), Value: []byte("older")}})
 		}
 		return false
@@ -88,7 +89,7 @@ func TestAScriptDoesNotCommitOnAnOldRefusal(t *testing.T) {
 	c := connect(t, node)
 	c.want("SET {a}k text", "+OK")
 	node.setHold(func(req op.Request) bool {
-		if _, ok := req.Op.(op.Txn); ok {
+		if _, ok := req.Op.(txnop.Txn); ok {
 			node.Do(op.Request{Op: op.Delete{Key: []byte("{a}k")}})
 		}
 		return false

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // TestInfoCounts what was asked, found and refused, whichever way the answer took.
@@ -81,7 +82,7 @@ func TestTheSlowLogKeepsWhatTookLong(t *testing.T) {
 func TestTheSlowLogTellsWhereTheTimeWent(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
-	node.slow = op.Stages{Log: time.Hour.Microseconds(), Apply: 2}.Encode()
+	node.slow = clusterop.Stages{Log: time.Hour.Microseconds(), Apply: 2}.Encode()
 	c := connect(t, node)
 	c.want("CONFIG SET slowlog-log-slower-than 0", "+OK")
 	c.want("SET k v", "+OK")

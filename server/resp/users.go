@@ -13,7 +13,7 @@ import (
 	"github.com/ringraft/ringraft/transport/certs"
 )
 
-// Users of Redis clients. What they may do is decided by op.Forbids, for all fronts. Here are only commands that use no keys.
+// Users of Redis clients. What they may do is decided by opcodec.Forbids, for all fronts. Here are only commands that use no keys.
 
 const (
 	errNoAuth       = wire.Error("NOAUTH Authentication required.")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/resp/internal/peers"
 	"github.com/ringraft/ringraft/server/resp/internal/topology"
@@ -28,12 +29,12 @@ func (n *toldNode) MapEpoch() uint64      { return 1 }
 
 func (n *toldNode) Answer(_ op.Request, reply op.Replier) {
 	n.served.Add(1)
-	var nodes []op.NodeStatus
+	var nodes []clusterop.NodeStatus
 	for i, id := range []string{"n1", "n2", "n3"} {
-		s := op.NodeStatus{Node: id, State: "up", Redis: fmt.Sprintf("127.0.0.1:%d", 7001+i)}
+		s := clusterop.NodeStatus{Node: id, State: "up", Redis: fmt.Sprintf("127.0.0.1:%d", 7001+i)}
 		for group, leader := range n.leaders {
 			role := map[bool]string{true: "leader", false: "follower"}[leader == id]
-			s.Replicas = append(s.Replicas, op.ReplicaStatus{Group: uint64(group + 1), Role: role, Term: 1})
+			s.Replicas = append(s.Replicas, clusterop.ReplicaStatus{Group: uint64(group + 1), Role: role, Term: 1})
 		}
 		nodes = append(nodes, s)
 	}

@@ -7,6 +7,7 @@ import (
 	"regexp"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/keylist"
 )
 
@@ -41,7 +42,7 @@ func (c *committer) commit(ctx context.Context, batch []write) error {
 	if first.continues && c.broken[string(first.name)] != nil {
 		return c.skipFirst(ctx, batch, c.broken[string(first.name)])
 	}
-	txn := op.Txn{Compares: c.fence, Then: operations(batch)}
+	txn := txnop.Txn{Compares: c.fence, Then: operations(batch)}
 	mayBeEvicted := c.evicts && first.continues
 	if mayBeEvicted {
 		txn.Compares = []op.Compare{{Key: first.name, Cond: op.Cond{Kind: op.CondPresent}}}
@@ -76,7 +77,7 @@ func (c *committer) skipFirst(ctx context.Context, batch []write, refusal error)
 }
 
 // store commits a transaction. An image spares the lock of a Redis client, so such a key is deleted, and written once more.
-func (c *committer) store(ctx context.Context, txn op.Txn, bytes int) error {
+func (c *committer) store(ctx context.Context, txn txnop.Txn, bytes int) error {
 	locked, err := c.transact(ctx, txn, bytes)
 	if err != nil || len(locked) == 0 {
 		return err
@@ -86,10 +87,10 @@ func (c *committer) store(ctx context.Context, txn op.Txn, bytes int) error {
 		deletions = append(deletions, op.Delete{Key: txn.Then[i].(op.Replace).Key})
 		images = append(images, txn.Then[i])
 	}
-	if _, err := c.transact(ctx, op.Txn{Compares: c.fence, Then: deletions}, 0); err != nil {
+	if _, err := c.transact(ctx, txnop.Txn{Compares: c.fence, Then: deletions}, 0); err != nil {
 		return err
 	}
-	_, err = c.transact(ctx, op.Txn{Compares: c.fence, Then: images}, bytes) // a lock that it meets now is a later write
+	_, err = c.transact(ctx, txnop.Txn{Compares: c.fence, Then: images}, bytes) // a lock that it meets now is a later write
 	return err
 }
 
@@ -157,7 +158,7 @@ func withoutPosition(err error) error {
 }
 
 // transact returns the positions of the images that have met a lock.
-func (c *committer) transact(ctx context.Context, txn op.Txn, bytes int) (locked []int, err error) {
+func (c *committer) transact(ctx context.Context, txn txnop.Txn, bytes int) (locked []int, err error) {
 	res, err := c.sender.send(ctx, txn, bytes)
 	switch {
 	case err != nil:

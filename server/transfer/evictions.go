@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
@@ -29,7 +30,7 @@ const (
 // count too. The nodes' status has the counts, and the groups' feeds have the names (evictionfeed.go). Any goroutine may use it.
 type Evictions struct {
 	placed  placement.Map
-	status  func(context.Context) ([]op.NodeStatus, error)
+	status  func(context.Context) ([]clusterop.NodeStatus, error)
 	names   *evictedNames
 	ignores func(rule.Rule) bool // nil: none
 
@@ -47,7 +48,7 @@ type replica struct {
 }
 
 // WatchEvictions begins with a status of all nodes. status returns later ones.
-func WatchEvictions(c Cluster, placed placement.Map, nodes []op.NodeStatus, status func(context.Context) ([]op.NodeStatus, error)) *Evictions {
+func WatchEvictions(c Cluster, placed placement.Map, nodes []clusterop.NodeStatus, status func(context.Context) ([]clusterop.NodeStatus, error)) *Evictions {
 	e := &Evictions{
 		placed: placed, status: status, names: newEvictedNames(c, placed, nodes),
 		before: map[replica]uint64{}, evicted: map[uint64]int64{},
@@ -87,7 +88,7 @@ func (e *Evictions) IgnoreQuotas(ctx context.Context, isOther func(prefix string
 }
 
 // countOf returns what a replica has evicted since its start.
-func (e *Evictions) countOf(r op.ReplicaStatus) (evicted uint64) {
+func (e *Evictions) countOf(r clusterop.ReplicaStatus) (evicted uint64) {
 	if e.ignores == nil || r.Rules == nil {
 		return r.Evicted
 	}
@@ -99,7 +100,7 @@ func (e *Evictions) countOf(r op.ReplicaStatus) (evicted uint64) {
 	return evicted
 }
 
-func (e *Evictions) noteLocked(nodes []op.NodeStatus) {
+func (e *Evictions) noteLocked(nodes []clusterop.NodeStatus) {
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
 			at := replica{n.Node, r.Group}
@@ -166,10 +167,10 @@ func (e *Evictions) CountAtEnd(ctx context.Context) (*Evicted, error) {
 }
 
 // awaitsLimits reports whether the groups together hold more than their shares, or some have yet to apply their new limits.
-func awaitsLimits(nodes []op.NodeStatus) bool {
+func awaitsLimits(nodes []clusterop.NodeStatus) bool {
 	var excess int64
 	epochs := map[uint64]bool{}
-	for _, replicas := range op.ReplicasByGroup(nodes) {
+	for _, replicas := range clusterop.ReplicasByGroup(nodes) {
 		newest := replicas[0]
 		if newest.Limit == 0 || newest.Rules == nil {
 			continue

@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/placement"
 )
 
-func statusWith(evicted uint64) []op.NodeStatus {
-	return []op.NodeStatus{{Node: "n1", Replicas: []op.ReplicaStatus{{Group: 1, Applied: 7, Evicted: 100 + evicted}}}}
+func statusWith(evicted uint64) []clusterop.NodeStatus {
+	return []clusterop.NodeStatus{{Node: "n1", Replicas: []clusterop.ReplicaStatus{{Group: 1, Applied: 7, Evicted: 100 + evicted}}}}
 }
 
 func feedPage(keys ...[]byte) op.Result {
@@ -58,7 +59,7 @@ func TestEvictionsSayWhenNamesAreMissing(t *testing.T) {
 			return res, nil
 		}}
 		placed := oneGroup()
-		status := func(context.Context) ([]op.NodeStatus, error) { return statusWith(tc.evicted), nil }
+		status := func(context.Context) ([]clusterop.NodeStatus, error) { return statusWith(tc.evicted), nil }
 		evicted, err := WatchEvictions(cluster, placed, statusWith(0), status).Count(t.Context(), 0)
 		got := ""
 		if evicted != nil {
@@ -85,18 +86,18 @@ func TestNamesKeepTheFirstDifferentOnes(t *testing.T) {
 
 func TestTheLastCountWaitsForTheEndOfALoan(t *testing.T) {
 	t.Parallel()
-	beside := func(borrower op.ReplicaStatus, borrowersEpoch, lendersEpoch uint64) []op.NodeStatus {
+	beside := func(borrower clusterop.ReplicaStatus, borrowersEpoch, lendersEpoch uint64) []clusterop.NodeStatus {
 		borrower.Group = 1
-		borrower.Rules = &op.RuleReport{Epoch: borrowersEpoch}
-		lender := op.ReplicaStatus{Group: 2, Bytes: 990, Limit: 1000, Rules: &op.RuleReport{Epoch: lendersEpoch}}
-		return []op.NodeStatus{{Node: "n1", Replicas: []op.ReplicaStatus{borrower, lender}}}
+		borrower.Rules = &clusterop.RuleReport{Epoch: borrowersEpoch}
+		lender := clusterop.ReplicaStatus{Group: 2, Bytes: 990, Limit: 1000, Rules: &clusterop.RuleReport{Epoch: lendersEpoch}}
+		return []clusterop.NodeStatus{{Node: "n1", Replicas: []clusterop.ReplicaStatus{borrower, lender}}}
 	}
-	looks := [][]op.NodeStatus{
-		beside(op.ReplicaStatus{Bytes: 1500, Limit: 1500, Loan: 500}, 3, 3),
-		beside(op.ReplicaStatus{Bytes: 1500, Limit: 1500}, 3, 4), // the map has no loan any more
-		beside(op.ReplicaStatus{Bytes: 1000, Limit: 1000, Evicted: 49}, 4, 4),
+	looks := [][]clusterop.NodeStatus{
+		beside(clusterop.ReplicaStatus{Bytes: 1500, Limit: 1500, Loan: 500}, 3, 3),
+		beside(clusterop.ReplicaStatus{Bytes: 1500, Limit: 1500}, 3, 4), // the map has no loan any more
+		beside(clusterop.ReplicaStatus{Bytes: 1000, Limit: 1000, Evicted: 49}, 4, 4),
 	}
-	status := func(context.Context) ([]op.NodeStatus, error) {
+	status := func(context.Context) ([]clusterop.NodeStatus, error) {
 		next := looks[0]
 		looks = looks[1:]
 		return next, nil

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/placement"
@@ -140,7 +141,7 @@ func storedSizes(ctx context.Context, c *client.Client, keys [][]byte) ([]int64,
 	for _, key := range keys {
 		stats = append(stats, op.Stat{Key: key})
 	}
-	res, err := direct.Of(c).Ask(ctx, op.Txn{Then: stats}, client.Fresh)
+	res, err := direct.Of(c).Ask(ctx, txnop.Txn{Then: stats}, client.Fresh)
 	if err != nil {
 		return nil, err
 	}

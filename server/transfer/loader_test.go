@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 )
 
@@ -49,7 +50,7 @@ func (c *picky) Ask(_ context.Context, o op.Op, _ client.Level) (op.Result, erro
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.done = append(c.done, o.(op.Txn).Then...)
+	c.done = append(c.done, o.(txnop.Txn).Then...)
 	return op.Result{}, nil
 }
 
@@ -80,7 +81,7 @@ func TestNoPartFollowsARefusedOne(t *testing.T) {
 	if outcomes[0] != nil || !errors.Is(outcomes[1], op.ErrRefused) || !errors.Is(outcomes[2], errEarlierPart) || outcomes[3] != nil {
 		t.Errorf("outcomes %v; want the second and the third to have failed", outcomes)
 	}
-	if sent := op.Append(nil, op.Txn{Then: cluster.done}); bytes.Contains(sent, []byte("third")) || !bytes.Contains(sent, []byte("again")) {
+	if sent := op.Append(nil, txnop.Txn{Then: cluster.done}); bytes.Contains(sent, []byte("third")) || !bytes.Contains(sent, []byte("again")) {
 		t.Errorf("the cluster has done %q", sent)
 	}
 }

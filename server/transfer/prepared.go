@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // This file has the loader's way for batches that the caller has put together. Programs use their keys meanwhile, so it differs from
@@ -99,7 +100,7 @@ func (c *preparedCommitter) commit(ctx context.Context, b Prepared) error {
 
 // transact halves a transaction that finds no room. Over several groups, it needs room for the old and the new contents at once.
 func (c *preparedCommitter) transact(ctx context.Context, ops []op.Op, bytes int) error {
-	res, err := c.sender.send(ctx, op.Txn{Then: ops}, bytes)
+	res, err := c.sender.send(ctx, txnop.Txn{Then: ops}, bytes)
 	if !errors.Is(err, op.ErrOutOfMemory) || len(ops) == 1 {
 		c.outcome(ops, res.Results, err)
 		return err

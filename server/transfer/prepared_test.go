@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -65,7 +66,7 @@ func TestAPreparedBatchStaysWholeAndHappensAtMostOnce(t *testing.T) {
 			var sent, outcomes []string
 			cluster := scripted{resolved: client.Resolution{Txn: client.TxnResult{Met: true, Results: make([]client.Answer, 4)}}}
 			cluster.ask = func(o op.Op) (op.Result, error) {
-				ops := o.(op.Txn).Then
+				ops := o.(txnop.Txn).Then
 				sent = append(sent, lettersOf(ops))
 				if len(sent) == 1 && tc.first != nil {
 					return op.Result{}, tc.first

@@ -8,6 +8,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/compressed"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -45,7 +47,7 @@ type scopeWarmup struct {
 }
 
 // newWarmup returns nil if there is nothing to wait for, or status is nil.
-func newWarmup(placed *placement.Map, status func(context.Context) ([]op.NodeStatus, error)) *warmup {
+func newWarmup(placed *placement.Map, status func(context.Context) ([]clusterop.NodeStatus, error)) *warmup {
 	scopes := newScopeFinder(placed)
 	if scopes == nil || status == nil {
 		return nil
@@ -85,13 +87,13 @@ type countedString struct {
 }
 
 func (w *warmup) stringOf(o op.Op) (found countedString) {
-	op.Compressor(func(key, value []byte) []byte {
+	opcodec.Write(op.Compressor(func(key, value []byte) []byte {
 		at, compresses := w.scopes.find(key, value)
 		if compresses {
 			found = countedString{at, sampledBytes(value)}
 		}
 		return nil
-	}).Write(o)
+	}), o)
 	return found
 }
 
@@ -185,15 +187,15 @@ func (w *warmup) awaitDictionary(ctx context.Context, at groupScope) (found bool
 
 // leaderReports lets all who wait at the same time share one status of the cluster.
 type leaderReports struct {
-	status func(context.Context) ([]op.NodeStatus, error)
+	status func(context.Context) ([]clusterop.NodeStatus, error)
 
 	mu      sync.Mutex // is held during a request
 	asked   time.Time
-	byGroup map[uint64]op.RuleReport
+	byGroup map[uint64]clusterop.RuleReport
 }
 
 // fresh returns what a group's leader has reported after this call began. It is empty without an answer.
-func (l *leaderReports) fresh(ctx context.Context, group uint64) op.RuleReport {
+func (l *leaderReports) fresh(ctx context.Context, group uint64) clusterop.RuleReport {
 	begun := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -201,7 +203,7 @@ func (l *leaderReports) fresh(ctx context.Context, group uint64) op.RuleReport {
 		return l.byGroup[group]
 	}
 	l.asked = time.Now()
-	l.byGroup = map[uint64]op.RuleReport{}
+	l.byGroup = map[uint64]clusterop.RuleReport{}
 	nodes, _ := l.status(ctx) // the next write finds out what is wrong
 	for _, n := range nodes {
 		for _, r := range n.Replicas {

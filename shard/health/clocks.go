@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -15,8 +15,8 @@ import (
 const clockSkew = 3000
 
 // checkClocks adds at most one problem, and returns its sentence with the difference.
-func (d *diagnosis) checkClocks(m placement.Map, answers []op.NodeStatus) (sentence string) {
-	timed := slices.DeleteFunc(slices.Clone(answers), func(s op.NodeStatus) bool { return s.Time == 0 })
+func (d *diagnosis) checkClocks(m placement.Map, answers []clusterop.NodeStatus) (sentence string) {
+	timed := slices.DeleteFunc(slices.Clone(answers), func(s clusterop.NodeStatus) bool { return s.Time == 0 })
 	if len(timed) == 0 {
 		return ""
 	}
@@ -30,7 +30,7 @@ func (d *diagnosis) checkClocks(m placement.Map, answers []op.NodeStatus) (sente
 	if len(differences) > 0 {
 		return names(differences) + " the majority's, so other nodes lead: synchronize " + plural(len(differences), "it", "them") + " with NTP"
 	}
-	byTime := func(a, b op.NodeStatus) int { return cmp.Compare(a.Time, b.Time) }
+	byTime := func(a, b clusterop.NodeStatus) int { return cmp.Compare(a.Time, b.Time) }
 	slow, fast := slices.MinFunc(timed, byTime), slices.MaxFunc(timed, byTime)
 	apart := "the clock of " + fast.Node + " is " + aheadOrBehind(fast.Time-slow.Time) + " that of " + slow.Node
 	if slow.Clock.Disputed && slow.Node != fast.Node {
@@ -50,7 +50,7 @@ func (d *diagnosis) checkClocks(m placement.Map, answers []op.NodeStatus) (sente
 }
 
 // checkGroupTimes names the group that is furthest ahead of cluster time, if any is.
-func (d *diagnosis) checkGroupTimes(m placement.Map, answers []op.NodeStatus) (sentence string) {
+func (d *diagnosis) checkGroupTimes(m placement.Map, answers []clusterop.NodeStatus) (sentence string) {
 	var most int64
 	var leader string
 	for _, s := range answers {

@@ -3,7 +3,7 @@ package health
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -11,10 +11,10 @@ import (
 // See docs/decisions/0111-cold-replicas.md.
 
 // OnlyOnDisk reports whether a replica is cold or still waking.
-func OnlyOnDisk(r op.ReplicaStatus) bool { return r.Cold || r.Waking }
+func OnlyOnDisk(r clusterop.ReplicaStatus) bool { return r.Cold || r.Waking }
 
 // Position returns how far a replica is in its log: the index that it has applied, or would have if it were warm.
-func Position(r op.ReplicaStatus) uint64 { return max(r.Applied, r.Stored) }
+func Position(r clusterop.ReplicaStatus) uint64 { return max(r.Applied, r.Stored) }
 
 // checkMemoryCopies adds the problems of a group that takes writes.
 func (d *diagnosis) checkMemoryCopies(g placement.Group) {
@@ -72,7 +72,7 @@ func (d *diagnosis) anyCanLead(group uint64, nodes []string) bool {
 }
 
 // rolesFollowed reports whether the replicas that answer are cold exactly where the map says so.
-func rolesFollowed(m placement.Map, answers []op.NodeStatus) bool {
+func rolesFollowed(m placement.Map, answers []clusterop.NodeStatus) bool {
 	for _, s := range answers {
 		for _, r := range s.Replicas {
 			g, known := m.Group(r.Group)

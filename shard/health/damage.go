@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
@@ -20,10 +20,10 @@ func Remedy(groups ...uint64) string {
 // Damaged begins the reason of a replica that is in quarantine for its files, and not for its state.
 const Damaged = "its files cannot be used: "
 
-func isDamaged(r op.ReplicaStatus) bool { return strings.HasPrefix(r.Reason, Damaged) }
+func isDamaged(r clusterop.ReplicaStatus) bool { return strings.HasPrefix(r.Reason, Damaged) }
 
 // Dependent returns the groups in which a node votes, and that are not known to have a leader and a sound majority without it.
-func Dependent(node string, m placement.Map, answers []op.NodeStatus) (groups []uint64) {
+func Dependent(node string, m placement.Map, answers []clusterop.NodeStatus) (groups []uint64) {
 	d := newDiagnosis(m, answers)
 	delete(d.nodes, node)
 	for _, g := range m.Groups {
@@ -46,6 +46,6 @@ func Dependent(node string, m placement.Map, answers []op.NodeStatus) (groups []
 	return groups
 }
 
-func hasLeader(group uint64, answers []op.NodeStatus) bool {
-	return slices.ContainsFunc(answers, func(s op.NodeStatus) bool { return ReplicaIn(s, group).Role == RoleLeader })
+func hasLeader(group uint64, answers []clusterop.NodeStatus) bool {
+	return slices.ContainsFunc(answers, func(s clusterop.NodeStatus) bool { return ReplicaIn(s, group).Role == RoleLeader })
 }

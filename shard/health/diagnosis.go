@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/archivehealth"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
@@ -25,11 +26,11 @@ type Health struct {
 	Problems      []Problem // the worst first
 	nodes, groups int
 	witnesses     int
-	single        bool                  // see unreplicated
-	silent        map[string]op.Silence // by node
-	machines      map[string]string     // by node
-	clocks        string                // the sentence of ClocksDiffer, with the difference
-	archive       string                // the sentences of ArchiveTrouble
+	single        bool                         // see unreplicated
+	silent        map[string]clusterop.Silence // by node
+	machines      map[string]string            // by node
+	clocks        string                       // the sentence of ClocksDiffer, with the difference
+	archive       string                       // the sentences of ArchiveTrouble
 }
 
 // State returns Healthy, Degraded or Unavailable. A hot key or a migration is worth knowing, but the cluster is healthy: scripts need not
@@ -63,7 +64,7 @@ func (h Health) String() string {
 // diagnosis collects the problems of a cluster.
 type diagnosis struct {
 	groups map[uint64][]string // the nodes that vote in each group
-	nodes  map[string]op.NodeStatus
+	nodes  map[string]clusterop.NodeStatus
 	most   int64 // bytes that a group may hold
 	sized  bool  // the limits follow the memory of the nodes
 	found  []Problem
@@ -71,8 +72,8 @@ type diagnosis struct {
 	emptied []string // nodes whose lost replicas are not replaced yet
 }
 
-func newDiagnosis(m placement.Map, answers []op.NodeStatus) *diagnosis {
-	d := &diagnosis{groups: map[uint64][]string{meta.Group: m.Voters()}, nodes: map[string]op.NodeStatus{}, most: m.Settings.MaxBytes}
+func newDiagnosis(m placement.Map, answers []clusterop.NodeStatus) *diagnosis {
+	d := &diagnosis{groups: map[uint64][]string{meta.Group: m.Voters()}, nodes: map[string]clusterop.NodeStatus{}, most: m.Settings.MaxBytes}
 	d.emptied = m.Lost()
 	d.sized = m.Settings.Automatic && slices.ContainsFunc(m.Nodes, func(n placement.Node) bool { return n.Room > 0 })
 	for _, g := range m.Groups {
@@ -87,9 +88,9 @@ func newDiagnosis(m placement.Map, answers []op.NodeStatus) *diagnosis {
 // Diagnose finds out what is wrong with a cluster, from the status of its nodes. If a node is
 // missing in answers, it was not asked. Then Diagnose does not judge it, nor the groups in which it
 // votes. If a node was asked and did not answer, it is down.
-func Diagnose(m placement.Map, answers []op.NodeStatus) Health {
+func Diagnose(m placement.Map, answers []clusterop.NodeStatus) Health {
 	d := newDiagnosis(m, answers)
-	silent := map[string]op.Silence{}
+	silent := map[string]clusterop.Silence{}
 	for _, a := range answers {
 		for _, s := range a.Silent {
 			silent[s.Node] = s
@@ -141,7 +142,7 @@ func Diagnose(m placement.Map, answers []op.NodeStatus) Health {
 }
 
 // checkArchive returns the warnings about the archive, or "".
-func (d *diagnosis) checkArchive(answers []op.NodeStatus) string {
+func (d *diagnosis) checkArchive(answers []clusterop.NodeStatus) string {
 	summary := archivehealth.Summarize(answers)
 	if summary == nil || len(summary.Warnings) == 0 {
 		return ""
@@ -213,7 +214,7 @@ func (d *diagnosis) causeOfFailures(nodes []string) Cause {
 }
 
 // leader returns the status of a group's newest leader. Its role is "" if there is none.
-func (d *diagnosis) leader(group uint64) (leader op.ReplicaStatus) {
+func (d *diagnosis) leader(group uint64) (leader clusterop.ReplicaStatus) {
 	for _, node := range d.groups[group] {
 		if r := ReplicaIn(d.nodes[node], group); r.Role == RoleLeader && r.Term >= leader.Term {
 			leader = r
@@ -223,7 +224,7 @@ func (d *diagnosis) leader(group uint64) (leader op.ReplicaStatus) {
 }
 
 // follows reports whether a replica is the leader, or hears from it and is close behind.
-func follows(r, leader op.ReplicaStatus) bool {
+func follows(r, leader clusterop.ReplicaStatus) bool {
 	return (r.Role == RoleLeader || r.Role == RoleFollower) && !r.Dormant && r.Term >= leader.Term && Position(r)+CloseBehind >= leader.Commit
 }
 
@@ -250,7 +251,7 @@ func unreplicated(m placement.Map) bool {
 }
 
 // checkNode checks what the status of a single node shows.
-func (d *diagnosis) checkNode(s op.NodeStatus) {
+func (d *diagnosis) checkNode(s clusterop.NodeStatus) {
 	if s.LostWrites {
 		d.add(LostWrites, noGroup, s.Node)
 	}
@@ -303,7 +304,7 @@ func (d *diagnosis) checkNode(s op.NodeStatus) {
 }
 
 // held returns the memory that a node has for records.
-func held(s op.NodeStatus) (bytes int64) {
+func held(s clusterop.NodeStatus) (bytes int64) {
 	for _, r := range s.Replicas {
 		bytes += r.MemoryHeld
 	}

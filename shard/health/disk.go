@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
@@ -45,8 +45,8 @@ type DiskConfig struct {
 	Probe        func() error                             // syncs a small write
 	Stalling     func() bool                              // the disk is slow by any standard, see storage.Dir.Slow
 	Snapshotting func() bool
-	Neighbours   func(context.Context) []op.NodeStatus // asks the other nodes
-	OnLag        func()                                // must not block
+	Neighbours   func(context.Context) []clusterop.NodeStatus // asks the other nodes
+	OnLag        func()                                       // must not block
 }
 
 // DiskWatch judges the disk of a node. Any goroutine may ask it.

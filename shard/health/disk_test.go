@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
@@ -50,9 +50,9 @@ func (d testDisk) watch(t *testing.T) (changes []time.Duration, probes int) {
 		},
 		Stalling:     func() bool { return false },
 		Snapshotting: func() bool { return d.snapshot },
-		Neighbours: func(context.Context) (statuses []op.NodeStatus) {
+		Neighbours: func(context.Context) (statuses []clusterop.NodeStatus) {
 			for _, took := range d.neighbours {
-				statuses = append(statuses, op.NodeStatus{DiskWrite: took.Microseconds()})
+				statuses = append(statuses, clusterop.NodeStatus{DiskWrite: took.Microseconds()})
 			}
 			return statuses
 		},

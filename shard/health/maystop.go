@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -32,7 +33,7 @@ const (
 type StopConfig struct {
 	Self     string
 	Map      func() *placement.Map
-	Statuses func(ctx context.Context, nodes []string) []op.NodeStatus
+	Statuses func(ctx context.Context, nodes []string) []clusterop.NodeStatus
 	Log      *slog.Logger
 }
 
@@ -91,7 +92,7 @@ func (c *StopCheck) IsShutdown() bool {
 	return c.at.Sub(c.opposed) >= shutdownTime
 }
 
-func keepsRunning(s op.NodeStatus) bool { return s.State != StateDown && !s.ToldToStop }
+func keepsRunning(s clusterop.NodeStatus) bool { return s.State != StateDown && !s.ToldToStop }
 
 // MayStop returns nil if each group keeps a working majority without this node.
 func (c *StopCheck) MayStop(ctx context.Context) error {
@@ -156,7 +157,7 @@ func (c *StopCheck) endCheckLocked(answer error) {
 }
 
 // look asks the neighbours. The error says why this node must not stop.
-func (c *StopCheck) look(ctx context.Context) ([]op.NodeStatus, error) {
+func (c *StopCheck) look(ctx context.Context) ([]clusterop.NodeStatus, error) {
 	answers := c.Statuses(ctx, Neighbours(c.Self, *c.Map()))
 	var away []string
 	for _, s := range answers {

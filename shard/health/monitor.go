@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
@@ -33,7 +33,7 @@ type Config struct {
 	Leaderless func() bool               // whether a replica here knows no leader
 	Reachable  func(node string) bool
 	// Statuses asks nodes for their status.
-	Statuses func(ctx context.Context, nodes []string) []op.NodeStatus
+	Statuses func(ctx context.Context, nodes []string) []clusterop.NodeStatus
 }
 
 // Monitor knows the current health of the cluster, for the log and for error texts. While all is well, it rarely asks other nodes.

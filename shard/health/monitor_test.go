@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -25,7 +25,7 @@ func TestMonitorAsksRarelyUntilANodeIsUnreachable(t *testing.T) {
 			Leader:     func(uint64) string { return leader },
 			Leaderless: func() bool { return false },
 			Reachable:  func(string) bool { return reachable },
-			Statuses:   func(context.Context, []string) []op.NodeStatus { asked++; return nodes },
+			Statuses:   func(context.Context, []string) []clusterop.NodeStatus { asked++; return nodes },
 		})
 		run := func() int {
 			ctx, cancel := context.WithTimeout(t.Context(), CalmPeriod/2)

@@ -3,7 +3,7 @@ package health
 import (
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
@@ -34,7 +34,7 @@ func AwaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint
 }
 
 // GroupsNeeding returns the groups that have no working majority without a node, or no copy in memory.
-func GroupsNeeding(self string, m placement.Map, answers []op.NodeStatus) (groups []uint64) {
+func GroupsNeeding(self string, m placement.Map, answers []clusterop.NodeStatus) (groups []uint64) {
 	if len(m.Nodes) < 3 {
 		return nil
 	}

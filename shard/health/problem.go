@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
@@ -256,7 +256,7 @@ func (h Health) Now(p Problem) string {
 	if p.Cause == NoMajority {
 		return p.String() + "; " + Remedy(p.Groups...)
 	}
-	var all []op.Silence
+	var all []clusterop.Silence
 	for _, node := range p.Nodes {
 		if s, known := h.silent[node]; known {
 			all = append(all, s)
@@ -265,11 +265,11 @@ func (h Health) Now(p Problem) string {
 	if p.Cause != Silent || len(all) < len(p.Nodes) {
 		return p.String()
 	}
-	longest := slices.MaxFunc(all, func(a, b op.Silence) int { return cmp.Compare(a.For, b.For) })
+	longest := slices.MaxFunc(all, func(a, b clusterop.Silence) int { return cmp.Compare(a.For, b.For) })
 	if longest.For < shortSilence {
 		return p.String()
 	}
-	next := slices.MinFunc(all, func(a, b op.Silence) int { return cmp.Compare(a.Left, b.Left) })
+	next := slices.MinFunc(all, func(a, b clusterop.Silence) int { return cmp.Compare(a.Left, b.Left) })
 	text := names(p.Nodes) + plural(len(all), " has", " have") + " been silent for " + Roughly(longest.For) + ": start " + plural(len(all), "it", "them") + " again"
 	if next.Kept != "" {
 		return text + "; no replacement, because " + next.Kept

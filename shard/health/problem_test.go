@@ -3,7 +3,7 @@ package health
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // TestStatusSaysWhatHappensToSilentNodes, and when.
@@ -11,21 +11,21 @@ func TestStatusSaysWhatHappensToSilentNodes(t *testing.T) {
 	t.Parallel()
 	const minute = 60_000
 	for _, test := range []struct {
-		silent []op.Silence
+		silent []clusterop.Silence
 		want   string
 	}{
 		{nil, "degraded: n3 does not answer; start it again"},
 		{
-			[]op.Silence{{Node: "n3", For: 4 * minute, Left: 6 * minute}},
+			[]clusterop.Silence{{Node: "n3", For: 4 * minute, Left: 6 * minute}},
 			"degraded: n3 has been silent for 4 min: start it again, or it is replaced in 6 min",
 		},
 		{
-			[]op.Silence{{Node: "n3", For: 30_000, Left: 0, Kept: "no other node can take its replicas"}},
+			[]clusterop.Silence{{Node: "n3", For: 30_000, Left: 0, Kept: "no other node can take its replicas"}},
 			"degraded: n3 has been silent for 30 s: start it again; no replacement, because no other node can take its replicas",
 		},
 	} {
 		m, nodes := healthyCluster(t)
-		nodes[0].Silent, nodes[2] = test.silent, op.NodeStatus{Node: "n3", State: StateDown}
+		nodes[0].Silent, nodes[2] = test.silent, clusterop.NodeStatus{Node: "n3", State: StateDown}
 		h := Diagnose(m, nodes)
 		if got := h.String(); got != test.want {
 			t.Errorf("got %q, want %q", got, test.want)
@@ -35,7 +35,7 @@ func TestStatusSaysWhatHappensToSilentNodes(t *testing.T) {
 		}
 	}
 	m, nodes := healthyCluster(t)
-	nodes[0].Silent = []op.Silence{{Node: "n2", For: 4 * minute, Left: 6 * minute}, {Node: "n3", For: 3 * 60 * minute, Left: 7 * minute}}
+	nodes[0].Silent = []clusterop.Silence{{Node: "n2", For: 4 * minute, Left: 6 * minute}, {Node: "n3", For: 3 * 60 * minute, Left: 7 * minute}}
 	h := Diagnose(m, nodes)
 	want := "n2 and n3 have been silent for 3 h: start them again, or n2 is replaced in 6 min"
 	if got := h.Now(Problem{Cause: Silent, Nodes: []string{"n2", "n3"}}); got != want {

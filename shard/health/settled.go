@@ -5,20 +5,21 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/recency"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
 // Settled reports whether nothing moves, and nothing is about to. The map must be newer than the answers, and these must be
 // from all nodes.
-func Settled(m placement.Map, answers []op.NodeStatus) bool {
+func Settled(m placement.Map, answers []clusterop.NodeStatus) bool {
 	for _, n := range m.Nodes {
 		if n.State != placement.Member && (has(m, n.ID) || slices.Contains(m.Voters(), n.ID)) {
 			return false
 		}
 	}
 	for _, a := range answers {
-		if slices.ContainsFunc(a.Silent, func(s op.Silence) bool { return s.Kept == "" }) {
+		if slices.ContainsFunc(a.Silent, func(s clusterop.Silence) bool { return s.Kept == "" }) {
 			return false
 		}
 	}
@@ -30,7 +31,7 @@ func Settled(m placement.Map, answers []op.NodeStatus) bool {
 }
 
 // NewReport returns what [placement.Planner.Next] has to know, from the status of all nodes.
-func NewReport(answers []op.NodeStatus) placement.Report {
+func NewReport(answers []clusterop.NodeStatus) placement.Report {
 	report := placement.Report{Silent: map[string]bool{}, Unfit: map[string]bool{}, Broken: map[placement.Site]bool{}, Outdated: map[placement.Site]bool{}, Bytes: map[uint64]int64{}, Memory: map[string]int64{}, Logical: map[uint64]int64{}}
 	report.Usage, report.Shedding = usageOfGroups(answers)
 	report.Dormant = map[uint64]bool{}
@@ -63,8 +64,8 @@ func NewReport(answers []op.NodeStatus) placement.Report {
 }
 
 // roles returns [placement.Report.Awake] and Cold. A replica that is starting, or far behind, is neither.
-func roles(answers []op.NodeStatus) (awake, cold map[placement.Site]bool) {
-	leaders := map[uint64]op.ReplicaStatus{}
+func roles(answers []clusterop.NodeStatus) (awake, cold map[placement.Site]bool) {
+	leaders := map[uint64]clusterop.ReplicaStatus{}
 	for _, s := range answers {
 		for _, r := range s.Replicas {
 			if r.Role == RoleLeader && r.Term >= leaders[r.Group].Term {
@@ -85,11 +86,11 @@ func roles(answers []op.NodeStatus) (awake, cold map[placement.Site]bool) {
 }
 
 // usageOfGroups returns [placement.Report.Usage] and Shedding, from the newest replica of each group.
-func usageOfGroups(answers []op.NodeStatus) (settled, shedding map[uint64]placement.Usage) {
+func usageOfGroups(answers []clusterop.NodeStatus) (settled, shedding map[uint64]placement.Usage) {
 	settled = map[uint64]placement.Usage{}
 	shedding = map[uint64]placement.Usage{}
-	for _, replicas := range op.ReplicasByGroup(answers) {
-		led := slices.ContainsFunc(replicas, func(r *op.ReplicaStatus) bool { return r.Role == RoleLeader })
+	for _, replicas := range clusterop.ReplicasByGroup(answers) {
+		led := slices.ContainsFunc(replicas, func(r *clusterop.ReplicaStatus) bool { return r.Role == RoleLeader })
 		newest := replicas[0]
 		if !led || newest.Rules == nil || newest.Rules.Applying {
 			continue
@@ -115,7 +116,7 @@ func usageOfGroups(answers []op.NodeStatus) (settled, shedding map[uint64]placem
 }
 
 // recencyOf returns the report of a group's leader. Without one, the group does not give way to others.
-func recencyOf(replicas []*op.ReplicaStatus) recency.Report {
+func recencyOf(replicas []*clusterop.ReplicaStatus) recency.Report {
 	for _, r := range replicas {
 		if r.Rules == nil || r.Rules.Recency == nil {
 			continue
@@ -131,14 +132,14 @@ func recencyOf(replicas []*op.ReplicaStatus) recency.Report {
 
 // allKnowTheMap reports whether all nodes that answer have the newest map. Otherwise a change may have been decided that the map
 // of the node that was asked does not show.
-func allKnowTheMap(answers []op.NodeStatus) bool {
+func allKnowTheMap(answers []clusterop.NodeStatus) bool {
 	var newest uint64
 	led := false
 	for _, s := range answers {
 		r := ReplicaIn(s, meta.Group)
 		newest, led = max(newest, r.Commit), led || r.Role == RoleLeader
 	}
-	return led && !slices.ContainsFunc(answers, func(s op.NodeStatus) bool {
+	return led && !slices.ContainsFunc(answers, func(s clusterop.NodeStatus) bool {
 		return s.State != StateDown && ReplicaIn(s, meta.Group).Applied < newest
 	})
 }

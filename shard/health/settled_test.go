@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -12,30 +12,36 @@ import (
 func TestSettledMeansThatNothingMovesSoon(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		change func(m *placement.Map, nodes []op.NodeStatus)
+		change func(m *placement.Map, nodes []clusterop.NodeStatus)
 		want   bool
 	}{
-		"all is well":                   {func(*placement.Map, []op.NodeStatus) {}, true},
-		"a node stops for a moment":     {func(_ *placement.Map, n []op.NodeStatus) { n[2] = op.NodeStatus{Node: "n3", State: StateDown} }, true},
-		"a silent node is replaced":     {func(_ *placement.Map, n []op.NodeStatus) { n[0].Silent = []op.Silence{{Node: "n3", Left: 5}} }, false},
-		"a silent node is not replaced": {func(_ *placement.Map, n []op.NodeStatus) { n[0].Silent = []op.Silence{{Node: "n3", Kept: "x"}} }, true},
-		"a replica moves":               {func(m *placement.Map, _ []op.NodeStatus) { m.Groups[0].Change = &placement.Change{ID: 1} }, false},
-		"there are to be more groups":   {func(m *placement.Map, _ []op.NodeStatus) { m.Wanted = 3 }, false},
-		"a replica is in quarantine":    {func(_ *placement.Map, n []op.NodeStatus) { n[1].Replicas[1].Role = RoleQuarantined }, false},
-		"a node is leaving":             {func(m *placement.Map, _ []op.NodeStatus) { m.Nodes[1].State = placement.Leaving }, false},
-		"data is lost":                  {func(m *placement.Map, _ []op.NodeStatus) { m.Nodes[1].Joined = 2 }, false},
-		"a new node is empty": {func(m *placement.Map, _ []op.NodeStatus) {
+		"all is well": {func(*placement.Map, []clusterop.NodeStatus) {}, true},
+		"a node stops for a moment": {func(_ *placement.Map, n []clusterop.NodeStatus) {
+			n[2] = clusterop.NodeStatus{Node: "n3", State: StateDown}
+		}, true},
+		"a silent node is replaced": {func(_ *placement.Map, n []clusterop.NodeStatus) {
+			n[0].Silent = []clusterop.Silence{{Node: "n3", Left: 5}}
+		}, false},
+		"a silent node is not replaced": {func(_ *placement.Map, n []clusterop.NodeStatus) {
+			n[0].Silent = []clusterop.Silence{{Node: "n3", Kept: "x"}}
+		}, true},
+		"a replica moves":             {func(m *placement.Map, _ []clusterop.NodeStatus) { m.Groups[0].Change = &placement.Change{ID: 1} }, false},
+		"there are to be more groups": {func(m *placement.Map, _ []clusterop.NodeStatus) { m.Wanted = 3 }, false},
+		"a replica is in quarantine":  {func(_ *placement.Map, n []clusterop.NodeStatus) { n[1].Replicas[1].Role = RoleQuarantined }, false},
+		"a node is leaving":           {func(m *placement.Map, _ []clusterop.NodeStatus) { m.Nodes[1].State = placement.Leaving }, false},
+		"data is lost":                {func(m *placement.Map, _ []clusterop.NodeStatus) { m.Nodes[1].Joined = 2 }, false},
+		"a new node is empty": {func(m *placement.Map, _ []clusterop.NodeStatus) {
 			m.Nodes = append(m.Nodes, placement.Node{ID: "n4"})
 		}, false},
-		"a leaving node still decides": {func(m *placement.Map, _ []op.NodeStatus) {
+		"a leaving node still decides": {func(m *placement.Map, _ []clusterop.NodeStatus) {
 			m.Nodes = append(m.Nodes, placement.Node{ID: "n4", State: placement.Leaving})
 			m.Deciders = []string{"n4"}
 		}, false},
-		"a leaving node is empty": {func(m *placement.Map, _ []op.NodeStatus) {
+		"a leaving node is empty": {func(m *placement.Map, _ []clusterop.NodeStatus) {
 			m.Nodes = append(m.Nodes, placement.Node{ID: "n4", State: placement.Leaving})
 		}, true},
-		"a node lacks the newest map":    {func(_ *placement.Map, n []op.NodeStatus) { n[1].Replicas[0].Applied-- }, false},
-		"nobody can tell the newest map": {func(_ *placement.Map, n []op.NodeStatus) { n[0].Replicas[0].Role = RoleCandidate }, false},
+		"a node lacks the newest map":    {func(_ *placement.Map, n []clusterop.NodeStatus) { n[1].Replicas[0].Applied-- }, false},
+		"nobody can tell the newest map": {func(_ *placement.Map, n []clusterop.NodeStatus) { n[0].Replicas[0].Role = RoleCandidate }, false},
 	} {
 		m, nodes := healthyCluster(t)
 		test.change(&m, nodes)
@@ -61,11 +67,11 @@ func TestNoReplicaIsReplacedWithoutAMajority(t *testing.T) {
 		{[]string{RoleOutdated, RoleFollower, RoleQuarantined, RoleFollower, RoleOutdated}, 0},
 	} {
 		var nodes []placement.Node
-		var answers []op.NodeStatus
+		var answers []clusterop.NodeStatus
 		for i, role := range c.roles {
 			id := fmt.Sprint("n", i+1)
 			nodes = append(nodes, placement.Node{ID: id})
-			answers = append(answers, op.NodeStatus{Node: id, State: StateUp, Replicas: []op.ReplicaStatus{{Group: 1, Role: role}}})
+			answers = append(answers, clusterop.NodeStatus{Node: id, State: StateUp, Replicas: []clusterop.ReplicaStatus{{Group: 1, Role: role}}})
 		}
 		m, err := placement.New("c", nodes, 1, len(nodes), placement.Settings{})
 		if err != nil {

@@ -1,7 +1,7 @@
 package health
 
 import (
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
@@ -29,11 +29,11 @@ const CloseBehind = 256
 func inQuarantine(role string) bool { return role == RoleQuarantined || role == RoleOutdated }
 
 // ReplicaIn returns the status of a group's replica from the status of its node.
-func ReplicaIn(s op.NodeStatus, group uint64) op.ReplicaStatus {
+func ReplicaIn(s clusterop.NodeStatus, group uint64) clusterop.ReplicaStatus {
 	for _, r := range s.Replicas {
 		if r.Group == group {
 			return r
 		}
 	}
-	return op.ReplicaStatus{}
+	return clusterop.ReplicaStatus{}
 }

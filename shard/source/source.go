@@ -10,12 +10,12 @@ import (
 	"context"
 	"io"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 )
 
-// PartialFlush is a reason for [Archiver.Point]: this node flushes its own groups. Masters that do so together share one op.PointFlush.
+// PartialFlush is a reason for [Archiver.Point]: this node flushes its own groups. Masters that do so together share one clusterop.PointFlush.
 const PartialFlush = "partial flush"
 
 // Archiver is what a node needs of its archiver.
@@ -45,7 +45,7 @@ type Archiver interface {
 	// HandleCall answers [Cluster.Call].
 	HandleCall(ctx context.Context, request []byte) ([]byte, error)
 	// Status returns nil if the node has no archive now.
-	Status() *op.ArchiveStatus
+	Status() *clusterop.ArchiveStatus
 }
 
 // Cluster is the cluster as one node sees it. Times are in ms since the Unix epoch.

@@ -46,8 +46,8 @@ const (
 	writePlain kind = iota + 1
 	writeFirst
 	writeOther
-	takeAway  // op.Split
-	endSplit  // op.EndSplit
+	takeAway  // groupop.Split
+	endSplit  // groupop.EndSplit
 	sweepAway // removes records of slots that are gone
 )
 

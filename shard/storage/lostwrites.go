@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 )
 
 // This file keeps committed entries that their group has lost. Only an operator deletes them. See docs/decisions/0109-rejoin.md.
@@ -111,7 +111,7 @@ func writeEntries(out io.Writer, logs raft.LogStore) error {
 
 // newExportedEntry leaves out of the readable form what it cannot decode, or JSON cannot express.
 func newExportedEntry(entry raft.Log) exportedEntry {
-	decoded, _ := op.DecodeEntry(entry.Data)
+	decoded, _ := opcodec.DecodeEntry(entry.Data)
 	line := exportedEntry{Index: entry.Index, Term: entry.Term, Time: decoded.Time, Data: entry.Data}
 	for range decoded.Len() {
 		command, err := decoded.Next()

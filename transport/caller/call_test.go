@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
 )
@@ -100,10 +101,10 @@ func TestQuestionsAboutTheClusterAreRepeatedAtAnotherNode(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newStage(t)
 		s.follow(lost, func(context.Context, op.Op) (op.Result, error) {
-			return op.Result{Detail: op.EncodeDetail([]op.NodeStatus{})}, nil
+			return op.Result{Detail: op.EncodeDetail([]clusterop.NodeStatus{})}, nil
 		})
 		c := s.caller(t, Config{})
-		if err := do(t.Context(), c, op.Status{All: true}); err != nil {
+		if err := do(t.Context(), c, clusterop.Status{All: true}); err != nil {
 			t.Fatal(err)
 		}
 		if got := s.trail(); len(got) != 2 || got[0] != "n1" || got[1] == "n1" {
@@ -161,7 +162,7 @@ func TestCopiesAreReadWhereTheyAre(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newStage(t)
 		c := s.caller(t, Config{})
-		if err := do(t.Context(), c, op.ReadSaved{Node: "n3", Name: "copy"}); err != nil {
+		if err := do(t.Context(), c, clusterop.ReadSaved{Node: "n3", Name: "copy"}); err != nil {
 			t.Fatal(err)
 		}
 		if got, want := s.trail(), []string{"n3"}; !slices.Equal(got, want) {
@@ -392,7 +393,7 @@ func TestAnUnknownOutcomeIsNotUnavailable(t *testing.T) {
 				t.Errorf("%v: err = %v, want only an unknown outcome at the deadline", o.Code(), err)
 			}
 		}
-		for _, o := range []op.Op{op.Restore{ID: 1, Done: true}, op.Revoke{Serial: "1f", Ends: 1}} {
+		for _, o := range []op.Op{clusterop.Restore{ID: 1, Done: true}, clusterop.Revoke{Serial: "1f", Ends: 1}} {
 			s := newStage(t)
 			s.follow(lost, busy)
 			check(s.caller(t, Config{}), o)

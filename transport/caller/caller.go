@@ -10,6 +10,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -103,7 +105,7 @@ func (o Options) At(level op.Level) Options {
 // A transaction may have keys of several groups. Other operations must not: use [Caller.DoMany] and
 // [Caller.Scan] for them.
 func (c *Caller) Do(ctx context.Context, o op.Op, opts Options) (res op.Result) {
-	if _, ok := o.(op.Txn); ok {
+	if _, ok := o.(txnop.Txn); ok {
 		return c.doTxn(ctx, o, opts)
 	}
 	res = c.doOne(ctx, o, opts)
@@ -113,15 +115,15 @@ func (c *Caller) Do(ctx context.Context, o op.Op, opts Options) (res op.Result) 
 	return res
 }
 
-// doTxn is Do for an op.Txn. Its large variables stay off the stacks of other calls, of which thousands may be waiting.
+// doTxn is Do for an txnop.Txn. Its large variables stay off the stacks of other calls, of which thousands may be waiting.
 func (c *Caller) doTxn(ctx context.Context, o op.Op, opts Options) op.Result {
-	txn := o.(op.Txn)
+	txn := o.(txnop.Txn)
 	if len(txn.Else) > 0 && c.stages(o) { // a node could send it in pieces, but clients and idempotent requests cannot
 		if err := txn.Check(c.Map().Limits()); err != nil {
 			return op.Fail(err)
 		}
 	}
-	if !c.Oversized(txn) || op.ReservationOf(txn.Compares) != 0 { // an executor's transaction is staged directly
+	if !c.Oversized(txn) || txnop.ReservationOf(txn.Compares) != 0 { // an executor's transaction is staged directly
 		if res := c.doOne(ctx, o, opts); res.Err != errSplit {
 			return res
 		}
@@ -153,7 +155,7 @@ func (c *Caller) forbids(o op.Op, opts *Options) *op.Error {
 	if c.inside == nil {
 		return nil
 	}
-	return op.Forbids(o, c.userOf(opts))
+	return opcodec.Forbids(o, c.userOf(opts))
 }
 
 func (c *Caller) userOf(opts *Options) *access.User {

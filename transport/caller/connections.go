@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
@@ -81,7 +82,7 @@ func (a *call) trace(ctx context.Context, begun time.Time, res *op.Result, broke
 		r.Err = res.Err
 	}
 	if !a.readOnly {
-		at := op.StagesOf(res)
+		at := clusterop.StagesOf(res)
 		r.Queue, r.Log, r.Apply = time.Duration(at.Queue)*time.Microsecond, time.Duration(at.Log)*time.Microsecond, time.Duration(at.Apply)*time.Microsecond
 	}
 	a.caller.cfg.Trace(ctx, r)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // How long a call and its attempts may take, and what a call answers whose time is over.
@@ -16,7 +17,7 @@ import (
 func (a *call) until() (until time.Time, early bool) {
 	size := len(a.req.Raw)
 	if a.caller.inside == nil && !a.readOnly { // only its connection encodes the request
-		size = op.WriteSize(a.req.Op)
+		size = txnop.WriteSize(a.req.Op)
 	}
 	limit := a.sent.Add(a.caller.cfg.AttemptTimeout<<min(max(a.silent-1, 0), 16) + time.Duration(size)*byteTime + patienceOf(a.req.Op))
 	if a.repeatable && limit.Before(a.end) {
@@ -109,7 +110,7 @@ func (a *call) why() error {
 
 // patienceOf returns how long the answer to o may take on purpose, or because of its size.
 func patienceOf(o op.Op) time.Duration {
-	if txn, ok := o.(op.Txn); ok {
+	if txn, ok := o.(txnop.Txn); ok {
 		return 3 * time.Duration(txn.ExtraTime()) * time.Millisecond // for each step of two-phase commit
 	}
 	return time.Duration(op.PatienceOf(o)) * time.Millisecond

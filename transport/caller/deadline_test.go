@@ -9,6 +9,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // TestCallsEndInTime, whatever they wait for, and whoever limits them.
@@ -118,7 +120,7 @@ func TestAWaitAtASilentNodeGoesOnElsewhere(t *testing.T) {
 		s.follow(silence, done)
 		c := s.caller(t, Config{RequestTimeout: time.Minute})
 		begun := time.Now()
-		if err := do(t.Context(), c, op.Place{Name: []byte("l"), Token: 1, Wait: op.MaxWait}); err != nil {
+		if err := do(t.Context(), c, lockop.Place{Name: []byte("l"), Token: 1, Wait: op.MaxWait}); err != nil {
 			t.Fatal(err)
 		}
 		if took, asked := time.Since(begun), s.trail(); len(asked) != 2 || asked[0] == asked[1] || took < op.MaxWait*time.Millisecond || took > 2*op.MaxWait*time.Millisecond {
@@ -133,8 +135,8 @@ func TestLargeWritesAreSentOnce(t *testing.T) {
 	for _, o := range []op.Op{
 		op.Set{Key: key, Value: value},
 		op.MSet{Pairs: []op.Pair{{Key: key, Value: value}}},
-		op.Series{Ops: []op.Op{op.Set{Key: key, Value: value}}},
-		op.Fenced{Name: key, Token: 1, Op: op.Set{Key: key, Value: value}},
+		txnop.Series{Ops: []op.Op{op.Set{Key: key, Value: value}}},
+		txnop.Fenced{Name: key, Token: 1, Op: op.Set{Key: key, Value: value}},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			s := newStage(t)

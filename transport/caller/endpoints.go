@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -114,22 +115,22 @@ func (n *connections) connect(ctx context.Context, address, node string) (Conn, 
 }
 
 // open connects to address. It refuses nodes of another cluster.
-func (n *connections) open(ctx context.Context, address string) (Conn, op.Greeting, error) {
+func (n *connections) open(ctx context.Context, address string) (Conn, clusterop.Greeting, error) {
 	conn, err := n.cfg.Connect(ctx, address)
 	if err != nil {
-		return nil, op.Greeting{}, err
+		return nil, clusterop.Greeting{}, err
 	}
 	greeting, err := greet(ctx, conn, n.cluster)
 	if err != nil {
 		conn.Close()
-		return nil, op.Greeting{}, err
+		return nil, clusterop.Greeting{}, err
 	}
 	return conn, greeting, nil
 }
 
-func greet(ctx context.Context, c Conn, cluster string) (op.Greeting, error) {
-	var g op.Greeting
-	res, err := c.Do(ctx, &op.Request{Epoch: op.NewestFeatures, Op: op.Hello{Cluster: cluster}})
+func greet(ctx context.Context, c Conn, cluster string) (clusterop.Greeting, error) {
+	var g clusterop.Greeting
+	res, err := c.Do(ctx, &op.Request{Epoch: op.NewestFeatures, Op: clusterop.Hello{Cluster: cluster}})
 	if res.Err.Is(op.ErrUnavailable) {
 		return g, &refusalError{res.Err}
 	}

@@ -4,10 +4,12 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // Fence is a lock under which operations are done. Once a newer holder has written to the same slot, they fail
-// with op.ErrFenced, and do nothing. See op.Fenced.
+// with op.ErrFenced, and do nothing. See txnop.Fenced.
 type Fence struct {
 	Name  []byte // of the lock
 	Token uint64
@@ -35,13 +37,13 @@ func (c *Caller) doFenced(ctx context.Context, o op.Op, opts Options) op.Result 
 	case !op.Has(o, op.InTxn) && !op.Has(o, op.Numbered):
 		return op.Fail(errNotFenced(o))
 	}
-	fenced := op.Fenced{Name: fence.Name, Token: fence.Token, Op: o}
+	fenced := txnop.Fenced{Name: fence.Name, Token: fence.Token, Op: o}
 	for range admissions {
 		res := c.doOne(ctx, fenced, opts) // the user must have the right to the lock, too
 		if !res.Err.Is(op.ErrNotAdmitted) {
 			return res
 		}
-		if held := c.do(ctx, op.Held{Name: fence.Name, Token: fence.Token}, opts.At(op.Linearizable)); held.Err != nil {
+		if held := c.do(ctx, lockop.Held{Name: fence.Name, Token: fence.Token}, opts.At(op.Linearizable)); held.Err != nil {
 			return held
 		}
 		fenced.Since = res.Number
@@ -55,14 +57,14 @@ func errNotFenced(o op.Op) *op.Error {
 
 // doSpanningFenced executes a transaction over several groups under a lock. The lock is one of its keys, so nobody
 // else gets it meanwhile.
-func (c *Caller) doSpanningFenced(ctx context.Context, o op.Txn, opts Options) op.Result {
+func (c *Caller) doSpanningFenced(ctx context.Context, o txnop.Txn, opts Options) op.Result {
 	fence := opts.Fence
 	opts.Fence = nil
 	wanted, own := len(o.Then), c.Map().SlotOf(fence.Name)
-	then := append([]op.Op{op.Held{Name: fence.Name, Token: fence.Token}}, o.Then...)
-	for _, slot := range c.Map().Hash.SlotsOf(o) {
+	then := append([]op.Op{lockop.Held{Name: fence.Name, Token: fence.Token}}, o.Then...)
+	for _, slot := range lockop.SlotsOf(c.Map().Hash, o) {
 		if slot != own {
-			then = append(then, op.Admit{OnSlot: slot, Name: fence.Name, Token: fence.Token})
+			then = append(then, lockop.Admit{OnSlot: slot, Name: fence.Name, Token: fence.Token})
 		}
 	}
 	if len(then) > op.MaxTxnKeys {

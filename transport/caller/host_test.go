@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/onenode"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -40,7 +41,7 @@ func (n *testNode) Forward(_ context.Context, _ string, req op.Request) op.Resul
 
 // try carries out one try.
 func (n *testNode) try(req op.Request) op.Result {
-	if _, err := op.DecodeRequest(req.AppendTo(nil)); err != nil {
+	if _, err := opcodec.DecodeRequest(req.AppendTo(nil)); err != nil {
 		panic(err)
 	}
 	var out outcome

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -130,7 +131,7 @@ func (a *call) outlastsOutage() bool {
 
 // mustArrive reports whether a node's own operation completes work that has begun, such as a transaction that holds locks.
 func mustArrive(o op.Op) bool {
-	if decide, ok := o.(op.Decide); ok {
+	if decide, ok := o.(txnop.Decide); ok {
 		return !decide.Commit
 	}
 	return o.Code() != op.CodePrepare && !op.Has(o, op.ReadOnly)
@@ -152,7 +153,7 @@ func (t *table) outsider(g *group) node {
 }
 
 // probeGroups returns the error of the first group of a transaction that serves no read, or nil.
-func (c *Caller) probeGroups(ctx context.Context, o op.Txn) *op.Error {
+func (c *Caller) probeGroups(ctx context.Context, o txnop.Txn) *op.Error {
 	t := c.newest()
 	probed := map[*group]bool{}
 	for i := range o.NumSlots() {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -28,7 +30,7 @@ func (s *stage) cast(replies ...reply) (recast func(...reply)) {
 }
 
 func spanning(ctx context.Context, c *Caller) error {
-	return asError(c.doSpanning(ctx, op.Txn{Then: []op.Op{op.Delete{Key: []byte("k")}}}, Options{}).Err)
+	return asError(c.doSpanning(ctx, txnop.Txn{Then: []op.Op{op.Delete{Key: []byte("k")}}}, Options{}).Err)
 }
 
 func TestClientIsRefusedAtOnceWithoutAMajority(t *testing.T) {
@@ -88,7 +90,7 @@ func TestRefusalSettlesNoUnknownOutcome(t *testing.T) {
 
 func TestLocksAndWaitsOutlastAnOutage(t *testing.T) {
 	name := []byte("k")
-	for _, o := range []op.Op{op.Renew{Name: name, Token: 1}, op.Acquire{Name: name, Wait: true}, op.Follow{Key: name, Wait: 1000}} {
+	for _, o := range []op.Op{lockop.Renew{Name: name, Token: 1}, lockop.Acquire{Name: name, Wait: true}, op.Follow{Key: name, Wait: 1000}} {
 		bubble.Test(t, func(t *testing.T) {
 			s := newStage(t)
 			recast := s.cast(notSent, notSent, noMajority)

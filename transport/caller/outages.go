@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 const (
@@ -106,7 +107,7 @@ func (s *outages) setWitness(group uint64, n node) {
 }
 
 // probeOf asks for the outcome of a transaction that does not exist: every user may do so, and no locked key delays the answer.
-func probeOf(slot uint16) op.Op { return op.GetTxn{ID: make([]byte, op.TxnIDSize), Home: slot} }
+func probeOf(slot uint16) op.Op { return txnop.GetTxn{ID: make([]byte, op.TxnIDSize), Home: slot} }
 
 // probe returns when the group of a slot answers a fresh read, or ctx ends.
 func (s *outages) probe(ctx context.Context, slot uint16) {

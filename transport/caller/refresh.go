@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -95,7 +96,7 @@ func (n *connections) adopt(found greeted) {
 
 // fetchMap returns the node's map if it is newer than epoch, or the zero map.
 func fetchMap(ctx context.Context, c Conn, epoch uint64) (placement.Map, error) {
-	res, err := Ask(ctx, c, op.ClusterMap{Epoch: epoch})
+	res, err := Ask(ctx, c, clusterop.ClusterMap{Epoch: epoch})
 	if err != nil {
 		return placement.Map{}, err
 	}
@@ -117,7 +118,7 @@ func decodeMap(detail []byte) (m placement.Map, err error) {
 
 // FetchMap asks a node for the cluster map, and uses it from then on. Do not change the map.
 func (c *Caller) FetchMap(ctx context.Context) (placement.Map, error) {
-	res := c.do(ctx, op.ClusterMap{}, Options{})
+	res := c.do(ctx, clusterop.ClusterMap{}, Options{})
 	if res.Err != nil {
 		return placement.Map{}, res.Err
 	}

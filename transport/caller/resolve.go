@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // Ticket names a write whose outcome is unknown. Any caller of the cluster can ask for the outcome
@@ -19,12 +21,12 @@ type Ticket struct {
 }
 
 // Spanning returns the ticket's transaction, if that has keys of several groups.
-func (t Ticket) Spanning() (op.Txn, bool) {
-	o, err := op.Decode(slices.Clone(t.Operation))
+func (t Ticket) Spanning() (txnop.Txn, bool) {
+	o, err := opcodec.Decode(slices.Clone(t.Operation))
 	if err != nil || !spans(o) || o.Check(Limits) != nil {
-		return op.Txn{}, false
+		return txnop.Txn{}, false
 	}
-	return o.(op.Txn), true
+	return o.(txnop.Txn), true
 }
 
 // Limits are the limits of operations that every cluster has. The cluster's own limit on values may
@@ -61,7 +63,7 @@ func (c *Caller) resolution(t Ticket, opts Options) (*call, *op.Error) {
 	if t.Cluster != c.Cluster() {
 		return nil, op.Invalid("ticket", "is of cluster %q; this one is %q", t.Cluster, c.Cluster())
 	}
-	o, err := op.Decode(t.Operation)
+	o, err := opcodec.Decode(t.Operation)
 	switch {
 	case err != nil:
 		return nil, op.Invalid("ticket", "has no valid operation: %v", err)
@@ -85,10 +87,10 @@ func (c *Caller) resolution(t Ticket, opts Options) (*call, *op.Error) {
 	return a, nil
 }
 
-func (c *Caller) resolveSpanning(ctx context.Context, t Ticket, o op.Txn, opts Options) op.Result {
+func (c *Caller) resolveSpanning(ctx context.Context, t Ticket, o txnop.Txn, opts Options) op.Result {
 	ctx, cancel := c.limited(ctx, nil)
 	defer cancel()
-	switch c.decision(ctx, o.ID, c.Map().Hash.Home(o), time.Time{}, opts.Seen) {
+	switch c.decision(ctx, o.ID, txnop.Home(c.Map().Hash, o), time.Time{}, opts.Seen) {
 	case op.Committed:
 		c.seeAll(ctx, o, nil, opts)
 		return op.Result{}

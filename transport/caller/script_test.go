@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -92,7 +93,7 @@ func add(ctx context.Context, c *Caller) error { return do(ctx, c, op.Add{Key: [
 func get(ctx context.Context, c *Caller) error { return read(ctx, c, op.Linearizable) }
 
 func setConfig(ctx context.Context, c *Caller) error {
-	return do(ctx, c, op.SetConfig{Name: "max-bytes", Value: "1GiB"})
+	return do(ctx, c, clusterop.SetConfig{Name: "max-bytes", Value: "1GiB"})
 }
 
 func do(ctx context.Context, c *Caller, o op.Op) error { return asError(c.Do(ctx, o, Options{}).Err) }
@@ -213,9 +214,9 @@ func (c *stageConn) Do(ctx context.Context, req *op.Request) (op.Result, error) 
 		return notSent(ctx, req.Op)
 	}
 	switch o := req.Op.(type) {
-	case op.Hello:
+	case clusterop.Hello:
 		return c.hello(ctx, o)
-	case op.ClusterMap:
+	case clusterop.ClusterMap:
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if o.Epoch >= s.cluster.Epoch {
@@ -252,7 +253,7 @@ func (c *stageConn) Do(ctx context.Context, req *op.Request) (op.Result, error) 
 	return res, err
 }
 
-func (c *stageConn) hello(ctx context.Context, o op.Hello) (op.Result, error) {
+func (c *stageConn) hello(ctx context.Context, o clusterop.Hello) (op.Result, error) {
 	s := c.stage
 	s.mu.Lock()
 	mute, cluster, epoch := s.mute[c.node], s.cluster.Cluster, s.cluster.Epoch
@@ -267,7 +268,7 @@ func (c *stageConn) hello(ctx context.Context, o op.Hello) (op.Result, error) {
 	case o.Cluster != "" && o.Cluster != cluster:
 		return op.Fail(op.Invalid("cluster", "this node belongs to %q", cluster)), nil
 	}
-	return op.Result{Detail: op.EncodeDetail(op.Greeting{Cluster: cluster, Node: c.node, Epoch: epoch})}, nil
+	return op.Result{Detail: op.EncodeDetail(clusterop.Greeting{Cluster: cluster, Node: c.node, Epoch: epoch})}, nil
 }
 
 // The parts of a script.

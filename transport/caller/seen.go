@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/sealed"
 )
 
@@ -19,12 +20,12 @@ type Seen struct {
 	log, apply atomic.Int64 // µs, see Spent
 }
 
-// Spent returns how long slow writes have been in the log and in the state machine since the last call. See [op.Stages].
+// Spent returns how long slow writes have been in the log and in the state machine since the last call. See [clusterop.Stages].
 func (s *Seen) Spent() (log, apply time.Duration) {
 	return time.Duration(s.log.Swap(0)) * time.Microsecond, time.Duration(s.apply.Swap(0)) * time.Microsecond
 }
 
-func (s *Seen) spend(at op.Stages) {
+func (s *Seen) spend(at clusterop.Stages) {
 	s.log.Add(at.Log)
 	s.apply.Add(at.Apply)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // A transaction over several groups has an id, not a number in a session. If its answer is lost,
@@ -23,11 +24,11 @@ const (
 
 // spans reports whether o is a transaction that may have keys of several groups.
 func spans(o op.Op) bool {
-	t, ok := o.(op.Txn)
+	t, ok := o.(txnop.Txn)
 	return ok && t.Spans()
 }
 
-func withNewID(o op.Txn) op.Txn {
+func withNewID(o txnop.Txn) txnop.Txn {
 	o.ID = make([]byte, op.TxnIDSize)
 	_, _ = rand.Read(o.ID) // never fails
 	return o
@@ -35,7 +36,7 @@ func withNewID(o op.Txn) op.Txn {
 
 // doSpanning executes a transaction over several groups. Each attempt has a new id. There is
 // another attempt only if the last one was aborted.
-func (c *Caller) doSpanning(ctx context.Context, o op.Txn, opts Options) op.Result {
+func (c *Caller) doSpanning(ctx context.Context, o txnop.Txn, opts Options) op.Result {
 	if len(o.Else) > 0 {
 		return op.Fail(op.Invalid("else", "cannot be part of a transaction whose keys belong to several groups; give them the same {tag}"))
 	}
@@ -44,7 +45,7 @@ func (c *Caller) doSpanning(ctx context.Context, o op.Txn, opts Options) op.Resu
 	for try := 0; ; try++ {
 		a := c.call(withNewID(o), opts)
 		res := a.run(ctx)
-		sent, sentAt := a.req.Op.(op.Txn), a.sent
+		sent, sentAt := a.req.Op.(txnop.Txn), a.sent
 		a.free()
 		switch {
 		case res.Err == nil:
@@ -61,7 +62,7 @@ func (c *Caller) doSpanning(ctx context.Context, o op.Txn, opts Options) op.Resu
 		case !res.Err.Is(op.ErrUnknownOutcome):
 			return res
 		}
-		switch c.decision(ctx, sent.ID, c.Map().Hash.Home(sent), sentAt, opts.Seen) {
+		switch c.decision(ctx, sent.ID, txnop.Home(c.Map().Hash, sent), sentAt, opts.Seen) {
 		case op.Committed:
 			c.seeAll(ctx, sent, nil, opts)
 			return op.Result{}
@@ -77,8 +78,8 @@ func (c *Caller) doSpanning(ctx context.Context, o op.Txn, opts Options) op.Resu
 	}
 }
 
-func (c *Caller) spanningTicket(o op.Txn) Ticket {
-	return Ticket{Cluster: c.Cluster(), Group: c.table.Load().slots[c.Map().Hash.Home(o)].id, Operation: op.Append(nil, o)}
+func (c *Caller) spanningTicket(o txnop.Txn) Ticket {
+	return Ticket{Cluster: c.Cluster(), Group: c.table.Load().slots[txnop.Home(c.Map().Hash, o)].id, Operation: op.Append(nil, o)}
 }
 
 // decision asks for the decision about a transaction. If there is none after a while, it aborts the
@@ -87,7 +88,7 @@ func (c *Caller) spanningTicket(o op.Txn) Ticket {
 func (c *Caller) decision(ctx context.Context, id []byte, home uint16, sent time.Time, seen *Seen) op.Outcome {
 	begun := time.Now()
 	for try := 0; ctx.Err() == nil && c.ctx.Err() == nil; try++ {
-		res := c.do(ctx, op.GetTxn{ID: id, Home: home}, Options{Level: op.Linearizable, Seen: seen})
+		res := c.do(ctx, txnop.GetTxn{ID: id, Home: home}, Options{Level: op.Linearizable, Seen: seen})
 		if res.Err == nil && res.Number == int64(op.Undecided) && time.Since(begun) >= decisionPatience {
 			res = c.abort(ctx, id, home, abortLimit-age(sent), seen)
 		}
@@ -107,7 +108,7 @@ func (c *Caller) abort(ctx context.Context, id []byte, home uint16, within time.
 	}
 	ctx, cancel := context.WithTimeout(origin.With(ctx, nil), within)
 	defer cancel()
-	return c.do(ctx, op.AbortTxn{ID: id, Home: home}, Options{Seen: seen})
+	return c.do(ctx, txnop.AbortTxn{ID: id, Home: home}, Options{Seen: seen})
 }
 
 // age returns how long ago at was. It takes the larger result of two clocks: the monotonic clock
@@ -120,7 +121,7 @@ func age(at time.Time) time.Duration {
 // seeAll makes later reads at level Session see a committed transaction. It notes the index at
 // which each group shows it. If the answer does not have the index of a group, seeAll reads from
 // that group, which waits until the transaction is finished there.
-func (c *Caller) seeAll(ctx context.Context, o op.Txn, answer []byte, opts Options) {
+func (c *Caller) seeAll(ctx context.Context, o txnop.Txn, answer []byte, opts Options) {
 	if opts.Seen == nil {
 		return
 	}

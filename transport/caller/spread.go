@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -60,7 +61,7 @@ func (c *Caller) spreads(o op.Op, level op.Level) bool {
 
 // heed notes if the answer to a call says that its key is hot.
 func (a *call) heed(res *op.Result) {
-	if get, ok := a.req.Op.(op.Get); ok && op.TakeSpread(res) {
+	if get, ok := a.req.Op.(op.Get); ok && clusterop.TakeSpread(res) {
 		a.caller.spread.add(get.Key, a.now)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -145,7 +146,7 @@ func (t *table) groupOf(o op.Op) (*group, bool) {
 		return t.slots[0], true
 	}
 	if spans(o) {
-		return t.slots[t.cluster.Hash.Home(o.(op.Txn))], true
+		return t.slots[txnop.Home(t.cluster.Hash, o.(txnop.Txn))], true
 	}
 	g := t.slots[t.cluster.Hash.SlotAt(routed, 0)]
 	for i := 1; i < routed.NumSlots(); i++ {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/fields"
 )
 
@@ -91,7 +92,7 @@ func (d *decoder) lookup(l *op.Lookup) flags {
 	l.Fresh = f&fresh != 0
 	valid := true
 	if f&withOp != 0 {
-		o, err := op.Decode(d.Frame())
+		o, err := opcodec.Decode(d.Frame())
 		l.Read, valid = o.(op.Read)
 		valid = valid && err == nil
 	}

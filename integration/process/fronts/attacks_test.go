@@ -15,6 +15,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
 	"github.com/ringraft/ringraft/integration/testkit/redis"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 )
 
 // attack is what hostile clients do to a node: they send bytes to one of its ports, read no
@@ -67,7 +69,7 @@ func attacks() map[string]attack {
 		"long native requests":            {native, 4, nativeRequests(16, op.Request{Op: op.Set{Key: []byte("k"), Value: []byte(big[:mib])}})},
 		"a user with many passwords":      {resp, 1, redis.Command(append([]string{"ACL", "SETUSER", "u"}, append(repeated(">a long password", 100_000), "nonsense")...)...)},
 		"many who wait for changes":       {native, 4, nativeRequests(16_000, op.Request{Op: op.Follow{Prefix: true, From: op.Cursor{Index: 1 << 40}, Limit: 1, Wait: op.MaxWait}})},
-		"a long queue for a lock":         {native, 1, nativeRequests(2000, op.Request{Op: op.Acquire{Name: []byte("l"), Units: 1, Of: 1, TTL: 60_000, Wait: true}})},
+		"a long queue for a lock":         {native, 1, nativeRequests(2000, op.Request{Op: lockop.Acquire{Name: []byte("l"), Units: 1, Of: 1, TTL: 60_000, Wait: true}})},
 		"streams that nobody reads":       {web, 40, []byte("GET /-/watch?prefix= HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n")},
 		"long lists of empty elements":    {resp, 2, slices.Concat(redis.Command("DEL", "long list"), redis.Command(append([]string{"RPUSH", "long list"}, make([]string, 60_000)...)...), bytes.Repeat(redis.Command("LRANGE", "long list", "0", "-1"), 100))},
 		"searches of long lists":          {resp, 2, bytes.Repeat(redis.Command("LREM", "long list", "0", "none"), 1000)},
@@ -173,7 +175,7 @@ func TestAttacksAreWellFormed(t *testing.T) {
 	for name, frames := range map[string][]byte{"sessions": openedSessions(2), "requests": nativeRequests(2, op.Request{Op: op.Get{Key: []byte("k")}})} {
 		for len(frames) > 0 {
 			size := 4 + int(binary.BigEndian.Uint32(frames))
-			if _, err := op.DecodeRequest(frames[16:size]); err != nil {
+			if _, err := opcodec.DecodeRequest(frames[16:size]); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
 			frames = frames[size:]

@@ -21,6 +21,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/redis"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // settle is enough time for a node to do one step.
@@ -78,7 +79,7 @@ func (c *cluster) start(ctx context.Context, program, name string) {
 
 func (c *cluster) addUser(ctx context.Context, name string, grant access.Grant, may ...string) {
 	rights := access.Rights{Grants: []access.Grant{grant}, May: must(access.ParseAbilities(may))}
-	check(direct.Of(c.client).Change(ctx, op.SetUser{Account: access.Account{Name: name, Secrets: []access.Secret{access.KeepSecret(released.Secret)}, Rights: rights}}))
+	check(direct.Of(c.client).Change(ctx, clusterop.SetUser{Account: access.Account{Name: name, Secrets: []access.Secret{access.KeepSecret(released.Secret)}, Rights: rights}}))
 }
 
 // kill ends the processes without a chance to finish anything.
@@ -161,7 +162,7 @@ func (c *cluster) snapshotMeta(ctx context.Context) {
 // split divides one group.
 func (c *cluster) split(ctx context.Context) {
 	want := len(must(c.client.Map(ctx)).Groups) + 1
-	check(direct.Of(c.client).Change(ctx, op.SetGroups{Number: want}))
+	check(direct.Of(c.client).Change(ctx, clusterop.SetGroups{Number: want}))
 	for len(must(c.client.Map(ctx)).Groups) < want {
 		time.Sleep(settle)
 	}

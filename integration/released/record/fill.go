@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/integration/released"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/saga"
@@ -161,10 +162,10 @@ func (c *cluster) fillQueues(ctx context.Context, name string) {
 
 func (c *cluster) fillMeta(ctx context.Context, name, part string) {
 	c.addUser(ctx, part, access.Grant{Prefix: name, Read: true}, "scan")
-	check(direct.Of(c.client).Change(ctx, op.Pin{Key: []byte(name + "plain")}))
-	check(direct.Of(c.client).Change(ctx, op.SetReaders{Zone: part, Count: int64(1)}))
-	check(direct.Of(c.client).Change(ctx, op.Revoke{Serial: fmt.Sprintf("%x", part), Ends: time.Now().Add(century).UnixMilli()}))
-	check(direct.Of(c.client).Change(ctx, op.Invite{Node: "n4", ID: fmt.Appendf(nil, "%32s", part), Sealed: []byte("sealed"), TTL: op.MaxInvitationTTL}))
+	check(direct.Of(c.client).Change(ctx, clusterop.Pin{Key: []byte(name + "plain")}))
+	check(direct.Of(c.client).Change(ctx, clusterop.SetReaders{Zone: part, Count: int64(1)}))
+	check(direct.Of(c.client).Change(ctx, clusterop.Revoke{Serial: fmt.Sprintf("%x", part), Ends: time.Now().Add(century).UnixMilli()}))
+	check(direct.Of(c.client).Change(ctx, clusterop.Invite{Node: "n4", ID: fmt.Appendf(nil, "%32s", part), Sealed: []byte("sealed"), TTL: clusterop.MaxInvitationTTL}))
 	for _, setting := range [][2]string{
 		{"max-bytes", "1MiB"}, {"eviction", "s3-fifo"}, {"balance", "off"}, {"replace-after", fmt.Sprint(len(part), "h")},
 		{"move-rate", fmt.Sprint(len(part), "GiB")}, {"notify-keyspace-events", "KEA"},

@@ -25,6 +25,8 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/released"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 )
 
 func main() {
@@ -119,7 +121,7 @@ func recordRestore(ctx context.Context, c *cluster, path string) {
 		for _, node := range released.Nodes() {
 			key := []byte(released.Coming + c.tag(ctx, node) + part)
 			record := op.Adopted{Key: key, Record: op.Record{Value: []byte(part), Version: version}}
-			check(direct.Of(c.client).Refill(ctx, op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: op.XXHash.SlotOf(key), Records: []op.Adopted{record}}}))
+			check(direct.Of(c.client).Refill(ctx, groupop.Refill{Restore: id, Adopt: groupop.Adopt{OnSlot: op.XXHash.SlotOf(key), Records: []op.Adopted{record}}}))
 		}
 	}
 	refill("snapshot", 1)
@@ -161,7 +163,7 @@ func saveView(ctx context.Context, c *cluster, path string) {
 
 // save writes the archive and the list of its contents. Today's code makes the list, so it must reach the digests that the release
 // has reported.
-func save(c *cluster, path string, status []op.NodeStatus) released.Contents {
+func save(c *cluster, path string, status []clusterop.NodeStatus) released.Contents {
 	check(os.WriteFile(path+released.ArchiveEnd, must(released.Pack(c.dir)), 0o644))
 	contents := must(released.Read(c.dir))
 	for _, node := range status {

@@ -18,6 +18,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 )
 
 // TestSimRestoresAreOneInstant: backup after backup is restored, while nodes fail. Each has its number in all records, in all groups. Once a
@@ -105,12 +107,12 @@ func restoreNumber(cl *client.Client, number int64, leaves bool) error {
 	id, err := direct.Of(cl).BeginRestore(ctx)
 	for i := 0; i < restoredKeys && err == nil; i++ {
 		r := op.Adopted{Key: []byte(restoredKey(i)), Record: op.Record{Value: strconv.AppendInt(nil, number, 10), Version: 1}}
-		err = direct.Of(cl).Refill(ctx, op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: testhash.Hash().SlotOf(r.Key), Records: []op.Adopted{r}}})
+		err = direct.Of(cl).Refill(ctx, groupop.Refill{Restore: id, Adopt: groupop.Adopt{OnSlot: testhash.Hash().SlotOf(r.Key), Records: []op.Adopted{r}}})
 	}
 	if err != nil || leaves {
 		return errors.Join(client.ErrRefused, err)
 	}
-	return direct.Of(cl).EndRestore(ctx, op.Restore{ID: id, Done: true})
+	return direct.Of(cl).EndRestore(ctx, clusterop.Restore{ID: id, Done: true})
 }
 
 // TestSimRestoresOnFullDisksChangeNothing.
@@ -152,11 +154,11 @@ func TestSimAbandonedRestoresEndWhateverTheClocksSay(t *testing.T) {
 		var wrong atomic.Int64 // ms; not while n1 may be the first leader
 		c.Nodes["n1"].Clock = func() int64 { return time.Now().UnixMilli() + wrong.Load() }
 		c.Form()
-		c.Do(op.Transfer{Group: 1, To: "n1"}, op.Local)
+		c.Do(clusterop.Transfer{Group: 1, To: "n1"}, op.Local)
 		wrong.Store(time.Hour.Milliseconds())
 		c.Do(op.Set{Key: []byte("k")}, op.Local)
-		c.Do(op.Transfer{Group: 1, To: "n2"}, op.Local)
-		id := uint64(c.Do(op.Restore{}, op.Local).Number)
+		c.Do(clusterop.Transfer{Group: 1, To: "n2"}, op.Local)
+		id := uint64(c.Do(clusterop.Restore{}, op.Local).Number)
 		if res, err := c.From("n2").Get(t.Context(), "k"); err != nil || id == 0 {
 			t.Fatal(res, err, id)
 		}
@@ -176,13 +178,13 @@ func TestSimAbandonedRestoresEndWhileLeadersChange(t *testing.T) {
 	simcluster.InFakeTime(t, func(t *testing.T) {
 		c := simcluster.NewUnformed(t, 3, 1)
 		c.Form()
-		c.Suspend(uint64(c.Do(op.Restore{}, op.Local).Number), 0)
+		c.Suspend(uint64(c.Do(clusterop.Restore{}, op.Local).Number), 0)
 		if res := c.At(c.Leader(1), op.Get{Key: []byte("k")}, op.Local); res.Err == nil {
 			t.Fatal("the group serves")
 		}
 		for _, to := range c.Without(c.Leader(1)) {
 			time.Sleep(2 * time.Second)
-			c.Do(op.Transfer{Group: 1, To: to}, op.Local)
+			c.Do(clusterop.Transfer{Group: 1, To: to}, op.Local)
 		}
 		time.Sleep(2 * time.Second)
 		if res := c.At(c.Leader(1), op.Get{Key: []byte("k")}, op.Local); res.Err != nil {

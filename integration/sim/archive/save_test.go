@@ -21,6 +21,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // savedSum saves the cluster, and adds up the accounts in the backup. It also checks the chain.
@@ -185,9 +187,9 @@ func TestSimABackupWaitsForNoOpenTransaction(t *testing.T) {
 		for i, commits := range []bool{true, false} {
 			home, other := []byte(keys[0][i]), []byte(keys[1][i])
 			attempt := op.Attempt{ID: samples.TxnID(byte(i + 1)), Number: 1, Home: testhash.Hash().SlotOf(home), Deadline: time.Now().UnixMilli() + op.TxnPatience}
-			res := part(t.Context(), op.Prepare{Attempt: attempt, Ops: []op.Op{op.Add{Key: other, Delta: 5}}}, nil)
+			res := part(t.Context(), txnop.Prepare{Attempt: attempt, Ops: []op.Op{op.Add{Key: other, Delta: 5}}}, nil)
 			if res.Err == nil && commits {
-				res = part(t.Context(), op.Decide{Attempt: attempt, Commit: true, Ops: []op.Op{op.Add{Key: home, Delta: -5}}, Participants: []uint16{testhash.Hash().SlotOf(other)}}, nil)
+				res = part(t.Context(), txnop.Decide{Attempt: attempt, Commit: true, Ops: []op.Op{op.Add{Key: home, Delta: -5}}, Participants: []uint16{testhash.Hash().SlotOf(other)}}, nil)
 			}
 			if res.Err != nil {
 				t.Fatal(res.Err)
@@ -251,7 +253,7 @@ func TestSimWritesGoOnIfABackupStopsHalfway(t *testing.T) {
 		var saving sync.WaitGroup
 		defer saving.Wait()
 		saving.Go(func() {
-			if res := c.At("n1", op.Save{}, op.Local); !res.Err.Is(op.ErrUnavailable) {
+			if res := c.At("n1", clusterop.Save{}, op.Local); !res.Err.Is(op.ErrUnavailable) {
 				t.Errorf("the backup ends with %v, want %v", res.Err, op.ErrUnavailable)
 			}
 			time.Sleep(5 * time.Second)
@@ -263,7 +265,7 @@ func TestSimWritesGoOnIfABackupStopsHalfway(t *testing.T) {
 		})
 		time.Sleep(100 * time.Millisecond)
 		var ids simcluster.TxnIDs
-		o := op.Txn{ID: ids.Next()}
+		o := txnop.Txn{ID: ids.Next()}
 		for _, g := range c.ClusterMap().Groups {
 			o.Then = append(o.Then, op.Add{Key: workload.KeyOf(c.ClusterMap(), g.ID), Delta: 1})
 		}

@@ -14,6 +14,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // TestSimWrongClocksShortenOrStretchLivesAndNothingElse: n1's clock is wrong, the
@@ -43,7 +45,7 @@ func TestSimWrongClocksShortenOrStretchLivesAndNothingElse(t *testing.T) {
 				}
 				lead := func(id string) {
 					t.Helper()
-					c.Do(op.Transfer{Group: 1, To: id}, op.Local)
+					c.Do(clusterop.Transfer{Group: 1, To: id}, op.Local)
 					if got := c.Leader(1); got != id {
 						t.Fatalf("%s leads, want %s", got, id)
 					}
@@ -105,13 +107,13 @@ func testClocksFarApart(t *testing.T, punctual, fast uint64) {
 		var ahead atomic.Int64 // ms, of n2
 		c.Nodes["n2"].Clock = func() int64 { return time.Now().UnixMilli() + ahead.Load() }
 		c.Form()
-		c.Do(op.Transfer{Group: punctual, To: "n1"}, op.Local)
-		c.Do(op.Transfer{Group: fast, To: "n2"}, op.Local)
+		c.Do(clusterop.Transfer{Group: punctual, To: "n1"}, op.Local)
+		c.Do(clusterop.Transfer{Group: fast, To: "n2"}, op.Local)
 		m := c.ClusterMap()
 		one, two := workload.KeyOf(m, punctual), workload.KeyOf(m, fast)
 		var ids simcluster.TxnIDs
 		across := func() op.Result {
-			return c.At("n3", op.Txn{ID: ids.Next(), Then: []op.Op{op.Add{Key: one, Delta: 1}, op.Add{Key: two, Delta: 1}}}, op.Local)
+			return c.At("n3", txnop.Txn{ID: ids.Next(), Then: []op.Op{op.Add{Key: one, Delta: 1}, op.Add{Key: two, Delta: 1}}}, op.Local)
 		}
 		if res := across(); res.Err != nil {
 			t.Fatalf("with clocks that agree: %v", res.Err)
@@ -122,7 +124,7 @@ func testClocksFarApart(t *testing.T, punctual, fast uint64) {
 			if res := across(); !errors.Is(res.Err, op.ErrUnavailable) || !strings.Contains(res.Err.Error(), "deadline passed") {
 				t.Fatalf("try %d: %+v, want it late", i, res)
 			}
-			if res := c.Do(op.Txn{Then: []op.Op{op.Add{Key: two, Delta: 1}, op.Get{Key: two}}}, op.Local); res.Unmet || len(res.Results) != 2 {
+			if res := c.Do(txnop.Txn{Then: []op.Op{op.Add{Key: two, Delta: 1}, op.Get{Key: two}}}, op.Local); res.Unmet || len(res.Results) != 2 {
 				t.Fatalf("try %d: within one group: %+v", i, res)
 			}
 			c.Do(op.Add{Key: one, Delta: 1}, op.Local)

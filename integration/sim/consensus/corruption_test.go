@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // corrupt flips a bit of a value of group 1 in a node's memory.
@@ -47,7 +48,7 @@ func TestSimACorruptStateIsRebuilt(t *testing.T) {
 				key := []byte("account")
 				value := []byte("1000")
 				c.Do(op.Set{Key: key, Value: value}, op.Local)
-				c.Do(op.Transfer{Group: 1, To: "n1"}, op.Local)
+				c.Do(clusterop.Transfer{Group: 1, To: "n1"}, op.Local)
 				time.Sleep(time.Second)
 				isRight := func(id string) bool { return bytes.Equal(c.At(id, op.Get{Key: key}, op.Local).Value, value) }
 				for _, id := range test.victims {
@@ -62,7 +63,7 @@ func TestSimACorruptStateIsRebuilt(t *testing.T) {
 				}
 				for _, id := range test.victims {
 					if test.backup {
-						c.At(id, op.Save{}, op.Local)
+						c.At(id, clusterop.Save{}, op.Local)
 					} else {
 						c.Nodes[id].Node.Compact()
 					}

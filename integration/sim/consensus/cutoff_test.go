@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // TestSimLeaderCutOffTakesAndTellsNothing: from the moment that another leader has
@@ -37,7 +38,7 @@ func TestSimLeaderCutOffTakesAndTellsNothing(t *testing.T) {
 					t.Fatalf("%s at the leader that is cut off: %+v, want it unavailable", o.Code(), res)
 				}
 			}
-			for _, o := range []op.Op{op.Add{Key: counter, Delta: 1000}, op.Delete{Key: x}, op.SetConfig{Name: "max-bytes", Value: "2MiB"}} {
+			for _, o := range []op.Op{op.Add{Key: counter, Delta: 1000}, op.Delete{Key: x}, clusterop.SetConfig{Name: "max-bytes", Value: "2MiB"}} {
 				if res := c.At(old, o, op.Local); res.Err == nil || errors.Is(res.Err, op.ErrRefused) {
 					t.Fatalf("%s at the leader that is cut off: %+v, want it unavailable or unknown", o.Code(), res)
 				}

@@ -15,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
 )
@@ -113,7 +114,7 @@ func TestSimNodeOutlastsADiskThatTakesNoVote(t *testing.T) {
 				}
 				term := c.ReplicaStatus(bad, 1).Term
 				c.Nodes[bad].Fault.Store(&full)
-				c.At(leader, op.Transfer{Group: 1, To: c.Without(leader)[1]}, op.Local)
+				c.At(leader, clusterop.Transfer{Group: 1, To: c.Without(leader)[1]}, op.Local)
 				time.Sleep(30 * time.Second)
 				c.DoAmong(c.Without(bad), op.Set{Key: key, Value: []byte("v")}, op.Local)
 				status := c.ReplicaStatus(bad, 1)
@@ -144,13 +145,13 @@ func TestSimHungDiskIsNoticedAndItsNodeReplaced(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		c.Do(op.Set{Key: []byte("k"), Value: []byte("v")}, op.Local)
 		hung := c.Leader(0)
-		c.Do(op.Transfer{Group: 1, To: hung}, op.Local)
+		c.Do(clusterop.Transfer{Group: 1, To: hung}, op.Local)
 		c.DoAmong([]string{hung}, op.Set{Key: []byte("k"), Value: []byte("v")}, op.Local) // it leads
 		works := make(chan struct{})
 		hangs := func(string) error { <-works; return nil }
 		c.Nodes[hung].Fault.Store(&hangs)
 		changed := make(chan op.Result, 1)
-		go func() { changed <- c.At(hung, op.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local) }()
+		go func() { changed <- c.At(hung, clusterop.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local) }()
 		started := time.Now()
 		written := make(chan op.Result, 1)
 		go func() { written <- c.At(hung, op.Set{Key: []byte("k"), Value: []byte("w")}, op.Local) }()
@@ -242,7 +243,7 @@ func TestSimReplicaThatCannotApplyLeavesService(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 				key := []byte("k")
-				c.Do(op.Transfer{Group: 1, To: "n1"}, op.Local) // a leader applies what it proposed, not what its log holds
+				c.Do(clusterop.Transfer{Group: 1, To: "n1"}, op.Local) // a leader applies what it proposed, not what its log holds
 				c.Halt("n3")
 				c.Nodes["n3"].Wrap = func(shard.Store) shard.Store {
 					return rewritingStore{c.Nodes["n3"].Store, ofANewerProgram, marks}
@@ -262,7 +263,7 @@ func TestSimReplicaThatCannotApplyLeavesService(t *testing.T) {
 					}
 				}
 				check()
-				c.Do(op.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local) // a new map starts what is missing
+				c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local) // a new map starts what is missing
 				time.Sleep(time.Second)
 				check()
 				for _, id := range []string{"n1", "n2"} {

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -79,7 +80,7 @@ func (e *election) do(command string) string {
 		group, id := uint64(scenario.Int(e.t, w.Next())), w.Next()
 		return doneOrWhy(e.At(id, op.Set{Key: workload.KeyOf(e.ClusterMap(), group), Value: []byte("v")}, op.Local))
 	case "write-all": // to all groups, also the meta group, by whichever node takes it
-		said := []string{"meta group: " + doneOrWhy(e.tryOnce(op.SetConfig{Name: "max-bytes", Value: "9MiB"}))}
+		said := []string{"meta group: " + doneOrWhy(e.tryOnce(clusterop.SetConfig{Name: "max-bytes", Value: "9MiB"}))}
 		for _, g := range e.ClusterMap().Groups {
 			said = append(said, fmt.Sprintf("group %d: %s", g.ID, doneOrWhy(e.tryOnce(op.Set{Key: workload.KeyOf(e.ClusterMap(), g.ID)}))))
 		}

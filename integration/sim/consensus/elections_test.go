@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport/peer"
 )
@@ -60,7 +61,7 @@ func groupsLedBy(c *simcluster.Cluster, id string) []uint64 {
 func gapOf(c *simcluster.Cluster, group uint64, limit time.Duration) time.Duration {
 	o := op.Op(op.Set{Key: workload.KeyOf(c.ClusterMap(), max(group, 1)), Value: []byte("v")})
 	if group == 0 {
-		o = op.SetConfig{Name: "max-bytes", Value: "9MiB"}
+		o = clusterop.SetConfig{Name: "max-bytes", Value: "9MiB"}
 	}
 	for began := time.Now(); ; time.Sleep(time.Millisecond) {
 		if _, err := c.Try(o, op.Local); err == nil || time.Since(began) > limit {

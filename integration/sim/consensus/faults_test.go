@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
 )
@@ -95,7 +96,7 @@ func TestSimTransferToAHungFollowerLeavesTheLeaderWorking(t *testing.T) {
 		}
 		c.Fabric.Cut(leader, target)
 		for range 3 {
-			res := c.At(leader, op.Transfer{Group: 1, To: target}, op.Local)
+			res := c.At(leader, clusterop.Transfer{Group: 1, To: target}, op.Local)
 			if res.Err == nil {
 				t.Fatal("the transfer to a node that is cut off succeeded")
 			}
@@ -109,7 +110,7 @@ func TestSimTransferToAHungFollowerLeavesTheLeaderWorking(t *testing.T) {
 func TestSimTransferMovesTheLeaderAndThePreference(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		for _, m := range c.Init {
-			res := c.Do(op.Transfer{Group: 1, To: m.ID}, op.Local)
+			res := c.Do(clusterop.Transfer{Group: 1, To: m.ID}, op.Local)
 			var to string
 			if err := op.DecodeDetail(res.Detail, &to); err != nil || to != m.ID {
 				t.Fatalf("transfer went to %q, %v; want %s", to, err, m.ID)
@@ -126,7 +127,7 @@ func TestSimTransferMovesTheLeaderAndThePreference(t *testing.T) {
 func TestSimTransferToNobodyIsRefused(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		for _, m := range c.Init {
-			res := c.At(m.ID, op.Transfer{Group: 1, To: "n9"}, op.Local)
+			res := c.At(m.ID, clusterop.Transfer{Group: 1, To: "n9"}, op.Local)
 			if !errors.Is(res.Err, op.ErrRefused) || res.Err.Field != "to" {
 				t.Errorf("%s: %v, want a refusal that names to", m.ID, res.Err)
 			}
@@ -238,13 +239,13 @@ func (l tamperingLogs) GetLog(index uint64, out *raft.Log) error {
 func TestSimReplicaThatDiffersTakesItselfOut(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		const bad = "n3"
-		c.Do(op.Transfer{Group: 1, To: "n1"}, op.Local) // the leader applies what it proposed, not what its log holds
+		c.Do(clusterop.Transfer{Group: 1, To: "n1"}, op.Local) // the leader applies what it proposed, not what its log holds
 		c.Halt(bad)
 		c.Nodes[bad].Wrap = func(s shard.Store) shard.Store { return tamperingStore{c.Nodes[bad].Store, 1} }
 		c.Restart(bad)
 		c.WaitReady()
 		c.Do(op.Set{Key: []byte("k"), Value: []byte("precious")}, op.Local)
-		var got op.ReplicaStatus
+		var got clusterop.ReplicaStatus
 		for stop := time.Now().Add(time.Minute); time.Now().Before(stop); time.Sleep(time.Second) {
 			if got = c.ReplicaStatus(bad, 1); got.Role == "quarantined" {
 				break

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // freshCounters are counted up by some callers, and read by others at all nodes. No answer may be lower
@@ -75,7 +76,7 @@ func freshTroubles() map[string]func(c *simcluster.Cluster, random *rand.Rand) {
 			others := c.Without(c.Leader(1))
 			next := random.IntN(2)
 			c.Fabric.Cut(others[0], others[1])
-			c.At(others[next], op.Transfer{Group: 1, To: others[next]}, op.Local)
+			c.At(others[next], clusterop.Transfer{Group: 1, To: others[next]}, op.Local)
 			time.Sleep(time.Duration(random.IntN(150)) * time.Millisecond)
 		},
 	}
@@ -157,7 +158,7 @@ func TestSimReplicasWithLeasesAskNobody(t *testing.T) {
 			t.Errorf("the next write took %v: %v", time.Since(start), res.Err)
 		}
 		c.Fabric.HealAll()
-		c.Do(op.SetConfig{Name: "read-leases", Value: "off"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "read-leases", Value: "off"}, op.Local)
 		time.Sleep(time.Second)
 		readOften("3")
 		c.Fabric.Isolate(follower)

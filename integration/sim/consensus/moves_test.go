@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // TestSimReadsGoForwardWhileLeadershipMoves: one writer counts up, readers on every
@@ -63,7 +64,7 @@ func TestSimReadsGoForwardWhileLeadershipMoves(t *testing.T) {
 		}
 		until(func(i int64) {
 			to := c.Init[i%3].ID
-			if c.At(c.Init[0].ID, op.Transfer{Group: 1, To: to}, op.Local).Err == nil {
+			if c.At(c.Init[0].ID, clusterop.Transfer{Group: 1, To: to}, op.Local).Err == nil {
 				moves.Add(1)
 			}
 			if i%5 == 0 { // now and then the leader does not know that it is none
@@ -110,7 +111,7 @@ func TestSimLeaderThatWasNotToldAnswersNothing(t *testing.T) {
 		}
 		c.Nodes[next].Fault.Store(&deafen)
 		moved := make(chan op.Result, 1)
-		go func() { moved <- c.At(old, op.Transfer{Group: 1, To: next}, op.Local) }()
+		go func() { moved <- c.At(old, clusterop.Transfer{Group: 1, To: next}, op.Local) }()
 		for c.At(next, op.Set{Key: key, Value: []byte("new")}, op.Local).Err != nil {
 			time.Sleep(time.Millisecond)
 		}
@@ -170,8 +171,8 @@ func TestSimNodeClosesWhateverIsUnderWay(t *testing.T) {
 				for _, req := range []op.Request{
 					{Op: op.Set{Key: workload.KeyOf(m, 1), Value: []byte("v")}},
 					{Op: op.Get{Key: workload.KeyOf(m, 1)}, Level: op.Linearizable},
-					{Op: op.Status{All: true}},
-					{Op: op.SetConfig{Name: "max-bytes", Value: "9MiB"}},
+					{Op: clusterop.Status{All: true}},
+					{Op: clusterop.SetConfig{Name: "max-bytes", Value: "9MiB"}},
 				} {
 					id := asked
 					asked++
@@ -199,7 +200,7 @@ func TestSimNodeClosesWhateverIsUnderWay(t *testing.T) {
 			}
 			mu.Unlock()
 			late := make(simcluster.ReplyChan, 1)
-			node.Front().Serve(op.Request{Op: op.Status{}}, late)
+			node.Front().Serve(op.Request{Op: clusterop.Status{}}, late)
 			if res := <-late; !errors.Is(res.Err, op.ErrUnavailable) {
 				t.Errorf("a closed node answers %+v, want it unavailable", res)
 			}

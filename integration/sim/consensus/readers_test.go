@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -32,7 +33,7 @@ func TestSimReadersAnswerInAZoneWithoutVotes(t *testing.T) {
 		nemesis.Open()
 		end := simcluster.Scene{Seed: 1, Thinking: 60 * time.Millisecond}.Begin(nemesis, loads)
 
-		if res := c.Do(op.SetReaders{Zone: "zone-n4", Count: 1}, op.Local); res.Err != nil {
+		if res := c.Do(clusterop.SetReaders{Zone: "zone-n4", Count: 1}, op.Local); res.Err != nil {
 			t.Fatal(res.Err)
 		}
 		c.Settle("readers on n4", func(m placement.Map) bool { return roles(m, "n4") == "rrrr" })
@@ -130,7 +131,7 @@ func TestSimClusterIsRecoveredFromReaders(t *testing.T) {
 		c := simcluster.NewUnformed(t, 4, 2)
 		c.Tune = func(cfg *shard.Config) { cfg.Zone = "zone-" + cfg.ID }
 		c.Form()
-		c.Do(op.SetReaders{Zone: "zone-n4", Count: 1}, op.Local)
+		c.Do(clusterop.SetReaders{Zone: "zone-n4", Count: 1}, op.Local)
 		c.Settle("readers on n4", func(m placement.Map) bool { return roles(m, "n4") == "rr" })
 		m := c.ClusterMap()
 		for _, g := range m.Groups {
@@ -169,7 +170,7 @@ func TestSimNodesReadFromTheirNeighbours(t *testing.T) {
 			}
 		}
 		c.Form()
-		c.Do(op.SetReaders{Zone: "far", Count: 1}, op.Local)
+		c.Do(clusterop.SetReaders{Zone: "far", Count: 1}, op.Local)
 		c.Settle("a reader on each", func(m placement.Map) bool { return roles(m, "n4")+roles(m, "n5") == "rr" })
 		m := c.ClusterMap()
 		group := m.Replicas("n4")[0]

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer/archive"
 	"github.com/ringraft/ringraft/server/transfer/backup"
@@ -115,7 +116,7 @@ func (c leaseCluster) write(value string) time.Time {
 		c.Do(op.Set{Key: workload.KeyOf(c.ClusterMap(), g.ID), Value: []byte(value), TTL: time.Until(c.ends).Milliseconds()}, op.Local)
 	}
 	time.Sleep(time.Second)
-	point := c.Nodes["n1"].Ask(op.Request{Op: op.RestorePoint{Reason: op.PointRequested}})
+	point := c.Nodes["n1"].Ask(op.Request{Op: clusterop.RestorePoint{Reason: clusterop.PointRequested}})
 	time.Sleep(time.Second)
 	return time.UnixMilli(point.Number)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
@@ -89,7 +90,7 @@ func awaitNoRestore(c *simcluster.Cluster) {
 func TestSimAWitnessWakesAfterAnAbandonedRestore(t *testing.T) {
 	simulateWitness(t, func(t *testing.T, c *simcluster.Cluster) {
 		c.WriteKeys(10)
-		c.Do(op.Restore{}, op.Local)
+		c.Do(clusterop.Restore{}, op.Local)
 		c.Settle("restoring", func(m placement.Map) bool { return m.Restoring != 0 })
 		checkColdFiles(c)
 	})
@@ -133,7 +134,7 @@ func TestSimAWitnessHoldsNoRecordsAndShortensItsLog(t *testing.T) {
 		if value, err := c.From(simcluster.Witness).Get(t.Context(), "k7"); err != nil || string(value.Bytes) != "7" {
 			t.Errorf("a client of the witness reads %q, %v", value.Bytes, err)
 		}
-		if res := c.At(leader, op.Transfer{Group: 1, To: simcluster.Witness}, op.Local); !errors.Is(res.Err, op.ErrRefused) {
+		if res := c.At(leader, clusterop.Transfer{Group: 1, To: simcluster.Witness}, op.Local); !errors.Is(res.Err, op.ErrRefused) {
 			t.Errorf("a transfer to the witness: %v, want a refusal", res.Err)
 		}
 		c.Halt(simcluster.Witness)
@@ -219,7 +220,7 @@ func TestSimAReplayFindsTheWrongOfTwoStates(t *testing.T) {
 					t.Fatalf("%s has %q, want a wrong value", bad, got)
 				}
 				if role == "leader" {
-					c.Do(op.Transfer{Group: 1, To: bad}, op.Local)
+					c.Do(clusterop.Transfer{Group: 1, To: bad}, op.Local)
 				}
 				c.Nodes[good].Node.Compact()
 				c.Nodes[bad].Node.Compact()
@@ -359,7 +360,7 @@ func TestSimMemoryCopiesChangeWhileClientsWrite(t *testing.T) {
 		c.Form()
 		stop := c.Writing()
 		for _, copies := range []int{2, 3, 2, 3} {
-			c.Do(op.SetConfig{Name: "memory-copies", Value: fmt.Sprint(copies)}, op.Local)
+			c.Do(clusterop.SetConfig{Name: "memory-copies", Value: fmt.Sprint(copies)}, op.Local)
 			hasOtherCopies := func(g placement.Group) bool { return len(g.Warm()) != copies }
 			c.Settle("changed", func(m placement.Map) bool { return !slices.ContainsFunc(m.Groups, hasOtherCopies) })
 			c.AwaitRoles()
@@ -394,7 +395,7 @@ func TestSimAWitnessClosesAGapOfTheArchive(t *testing.T) {
 			c.WriteKeys(400)
 			time.Sleep(15 * time.Second)
 		}
-		c.Do(op.RestorePoint{Reason: op.PointRequested}, op.Local)
+		c.Do(clusterop.RestorePoint{Reason: clusterop.PointRequested}, op.Local)
 		c.WriteKeys(400)
 		time.Sleep(4 * time.Second) // for a snapshot, but not for the next upload
 		c.Halt(leader)

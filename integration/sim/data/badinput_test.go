@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // TestSimContradictionsNeverReachTheLog: each is refused with the name of the field at
@@ -18,7 +19,7 @@ func TestSimContradictionsNeverReachTheLog(t *testing.T) {
 		c.Do(op.Set{Key: other, Value: []byte("5")}, op.Local)
 		write := op.Set{Key: k, Value: []byte("x")}
 		cond := func(cond op.Cond) op.Request { o := write; o.Cond = cond; return op.Request{Op: o} }
-		txn := func(o op.Txn) op.Request { return op.Request{Op: o} }
+		txn := func(o txnop.Txn) op.Request { return op.Request{Op: o} }
 		when := func(kind op.CondKind) op.Compare { return op.Compare{Key: k, Cond: op.Cond{Kind: kind}} }
 		many := make([]op.Op, op.MaxTxnKeys+1)
 		for i := range many {
@@ -37,14 +38,14 @@ func TestSimContradictionsNeverReachTheLog(t *testing.T) {
 			"one version of many keys":       {op.Request{Op: op.MDelete{Keys: [][]byte{k, other}, Cond: op.Cond{Kind: op.CondVersion, Version: 1}}}, "cond"},
 			"a least sum over the most":      {op.Request{Op: op.Add{Key: k, Delta: 1, Min: &least, Max: &most}}, "min"},
 			"clamping to nothing":            {op.Request{Op: op.Add{Key: k, Delta: 1, Clamp: true}}, "clamp"},
-			"a transaction of nothing":       {txn(op.Txn{}), "txn"},
-			"too many operations":            {txn(op.Txn{Then: many}), "then"},
-			"a key compared in two ways":     {txn(op.Txn{Compares: []op.Compare{when(op.CondAbsent), when(op.CondPresent)}, Then: []op.Op{write}}), "compares"},
-			"a key written in two ways":      {txn(op.Txn{Then: []op.Op{write, op.Delete{Key: k}}}), "then"},
-			"a compare with nothing":         {txn(op.Txn{Compares: []op.Compare{when(op.CondNone)}, Then: []op.Op{write}}), "compares[0].cond"},
-			"more bytes than one may have":   {txn(op.Txn{Then: []op.Op{op.Set{Key: k, Value: make([]byte, op.MaxValueLimit+1)}}}), "then[0].value"},
-			"an id and a second list":        {txn(op.Txn{ID: make([]byte, op.TxnIDSize), Then: []op.Op{write}, Else: []op.Op{write}}), "else"},
-			"an id of another length":        {txn(op.Txn{ID: make([]byte, op.TxnIDSize-1), Then: []op.Op{write}}), "id"},
+			"a transaction of nothing":       {txn(txnop.Txn{}), "txn"},
+			"too many operations":            {txn(txnop.Txn{Then: many}), "then"},
+			"a key compared in two ways":     {txn(txnop.Txn{Compares: []op.Compare{when(op.CondAbsent), when(op.CondPresent)}, Then: []op.Op{write}}), "compares"},
+			"a key written in two ways":      {txn(txnop.Txn{Then: []op.Op{write, op.Delete{Key: k}}}), "then"},
+			"a compare with nothing":         {txn(txnop.Txn{Compares: []op.Compare{when(op.CondNone)}, Then: []op.Op{write}}), "compares[0].cond"},
+			"more bytes than one may have":   {txn(txnop.Txn{Then: []op.Op{op.Set{Key: k, Value: make([]byte, op.MaxValueLimit+1)}}}), "then[0].value"},
+			"an id and a second list":        {txn(txnop.Txn{ID: make([]byte, op.TxnIDSize), Then: []op.Op{write}, Else: []op.Op{write}}), "else"},
+			"an id of another length":        {txn(txnop.Txn{ID: make([]byte, op.TxnIDSize-1), Then: []op.Op{write}}), "id"},
 			"a sequence without a session":   {op.Request{Op: write, Sequence: 1}, "session"},
 			"a session without a sequence":   {op.Request{Op: write, Session: 1}, "sequence"},
 			"acknowledging what comes later": {op.Request{Op: write, Session: 1, Sequence: 1, Acknowledged: 2}, "acknowledged"},
@@ -70,7 +71,7 @@ func TestSimVersionOfAnotherKeyNeverHolds(t *testing.T) {
 		cond := op.Cond{Kind: op.CondVersion, Version: foreign}
 		for _, o := range []op.Op{
 			op.Set{Key: k, Cond: cond}, op.Delete{Key: k, Cond: cond}, op.Expire{Key: k, TTL: 1, Cond: cond}, op.Add{Key: k, Delta: 1, Cond: cond},
-			op.Txn{Compares: []op.Compare{{Key: k, Cond: cond}}, Then: []op.Op{op.Delete{Key: k}}},
+			txnop.Txn{Compares: []op.Compare{{Key: k, Cond: cond}}, Then: []op.Op{op.Delete{Key: k}}},
 		} {
 			if res := c.Do(o, op.Local); !res.Unmet {
 				t.Errorf("%s: %+v, want the condition unmet", o.Code(), res)

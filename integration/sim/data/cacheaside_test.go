@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // rowModel is a row of a database. Its value is a number that grows, and every fifth number stands for a deleted row.
@@ -64,8 +65,8 @@ func runCacheModel(t *testing.T, c *simcluster.Cluster, seed uint64) {
 		m.keys = append(m.keys, fmt.Sprint(i))
 		m.rows[m.keys[i]] = new(rowModel)
 	}
-	c.Do(op.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
-	c.Do(op.SetConfig{Name: "maxmemory-policy", Value: "allkeys-lru"}, op.Local)
+	c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
+	c.Do(clusterop.SetConfig{Name: "maxmemory-policy", Value: "allkeys-lru"}, op.Local)
 	for _, node := range c.Init {
 		m.startProcesses(node.ID)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -54,7 +55,7 @@ func TestSimDictionariesComeAndGoWithoutAnOperator(t *testing.T) {
 			}
 		}
 		for _, prefix := range []string{"a:", "b:"} {
-			c.Do(op.SetRule{Rule: rule.Rule{Prefix: prefix, Compress: true}}, op.Local)
+			c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: prefix, Compress: true}}, op.Local)
 		}
 		time.Sleep(time.Second)
 		writeCached(c, "plain:", 1)
@@ -78,7 +79,7 @@ func TestSimDictionariesComeAndGoWithoutAnOperator(t *testing.T) {
 		}
 		want("after all values of a tenant have changed", 2, map[string]cachevalue.Model{"a:": 2, "b:": 1})
 
-		c.Do(op.SetRule{Rule: rule.Rule{Prefix: "b:"}}, op.Local)
+		c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "b:"}}, op.Local)
 		time.Sleep(time.Minute)
 		want("while old values remain", 2, nil)
 		writeCached(c, "b:", 1)

@@ -10,6 +10,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 )
 
 func TestSimExpiredKeysAreRemovedOnEveryReplica(t *testing.T) {
@@ -50,7 +52,7 @@ func TestSimSettingsReachEveryGroup(t *testing.T) {
 		for i := range 3000 {
 			c.Do(op.Set{Key: fmt.Appendf(nil, "k%d", i), Value: make([]byte, 2000)}, op.Local)
 		}
-		c.Do(op.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
 		time.Sleep(5 * time.Second)
 		for _, m := range c.Init {
 			for _, g := range c.ClusterMap().Groups {
@@ -60,11 +62,11 @@ func TestSimSettingsReachEveryGroup(t *testing.T) {
 			}
 		}
 		c.CheckDigests()
-		res := c.At("n1", op.SetConfig{Name: "max-bytes", Value: "7"}, op.Local)
+		res := c.At("n1", clusterop.SetConfig{Name: "max-bytes", Value: "7"}, op.Local)
 		if !errors.Is(res.Err, op.ErrRefused) || !strings.Contains(res.Err.Error(), "max-bytes") {
 			t.Errorf("a limit of 7 bytes: %v, want it refused by name", res.Err)
 		}
-		c.Do(op.SetConfig{Name: "max-value-bytes", Value: "100"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "max-value-bytes", Value: "100"}, op.Local)
 		time.Sleep(time.Second)
 		res = c.At("n1", op.Set{Key: []byte("k"), Value: make([]byte, 101)}, op.Local)
 		if !errors.Is(res.Err, op.ErrRefused) {
@@ -75,7 +77,7 @@ func TestSimSettingsReachEveryGroup(t *testing.T) {
 
 func TestSimTouchesKeepUsedKeys(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
-		c.Do(op.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
 		time.Sleep(time.Second)
 		used := []byte("used")
 		c.Do(op.Set{Key: used, Value: make([]byte, 1000)}, op.Local)
@@ -103,9 +105,9 @@ func TestSimTouchesKeepUsedKeys(t *testing.T) {
 // TestSimWhatIsReadOnceDisplacesNothingElse: with two queues, a key that was read at a follower stays while many others come and go.
 func TestSimWhatIsReadOnceDisplacesNothingElse(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
-		c.Do(op.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
 		time.Sleep(5 * time.Second)
-		c.Do(op.SetConfig{Name: "eviction", Value: "s3-fifo"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "eviction", Value: "s3-fifo"}, op.Local)
 		time.Sleep(5 * time.Second)
 		write := func(first, last int) {
 			for i := first; i < last; i++ {
@@ -152,10 +154,10 @@ func TestSimWrongRequestsAreRefusedByName(t *testing.T) {
 			field string
 		}{
 			"keys of two groups":   {op.MGet{Keys: [][]byte{workload.KeyOf(m, 1), workload.KeyOf(m, 2)}}, "keys"},
-			"internal operation":   {op.Sweep{Limit: 1}, "code"},
-			"group unknown":        {op.Transfer{Group: 99}, "group"},
-			"setting unknown":      {op.SetConfig{Name: "colour", Value: "red"}, "colour"},
-			"cluster of another":   {op.Hello{Cluster: "other"}, "cluster"},
+			"internal operation":   {groupop.Sweep{Limit: 1}, "code"},
+			"group unknown":        {clusterop.Transfer{Group: 99}, "group"},
+			"setting unknown":      {clusterop.SetConfig{Name: "colour", Value: "red"}, "colour"},
+			"cluster of another":   {clusterop.Hello{Cluster: "other"}, "cluster"},
 			"empty key":            {op.Get{}, "key"},
 			"whole ring in a scan": {op.Scan{Cursor: op.ScanCursor(0, nil), Last: op.Slots - 1, Limit: 1}, "keys"},
 		} {

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // TestSimProtectedRecordsAreNeverEvicted: neither by ordinary records, of which many
@@ -19,7 +20,7 @@ import (
 func TestSimProtectedRecordsAreNeverEvicted(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		const limit = 1 << 20
-		c.Do(op.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
 		time.Sleep(time.Second)
 		held := func(i int) []byte { return fmt.Appendf(nil, "held-%d", i) }
 		for i := range 100 {

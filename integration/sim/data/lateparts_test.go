@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // TestSimLateRequestsLockNothing: a request to prepare that arrives after the transaction has finished does not lock its keys again.
@@ -18,7 +19,7 @@ func TestSimLateRequestsLockNothing(t *testing.T) {
 		var ids simcluster.TxnIDs
 		c.Late.Begin(1)
 		for range 20 {
-			o := op.Txn{ID: ids.Next()}
+			o := txnop.Txn{ID: ids.Next()}
 			for _, g := range m.Groups {
 				o.Then = append(o.Then, op.Add{Key: workload.KeyOf(m, g.ID), Delta: 1})
 			}
@@ -43,7 +44,7 @@ func TestSimLateRequestsLockNothing(t *testing.T) {
 func TestSimAGroupThatMissesTheDecisionIsToldAgain(t *testing.T) {
 	simcluster.Run(t, 2, func(t *testing.T, c *simcluster.Cluster) {
 		var ids simcluster.TxnIDs
-		m, o := c.ClusterMap(), op.Txn{ID: ids.Next()}
+		m, o := c.ClusterMap(), txnop.Txn{ID: ids.Next()}
 		for _, g := range m.Groups {
 			o.Then = append(o.Then, op.Add{Key: workload.KeyOf(m, g.ID), Delta: 1})
 		}

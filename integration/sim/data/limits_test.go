@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // TestSimLargestWritesReachEveryReplica, by the log, by a snapshot and after a restart.
@@ -16,12 +17,12 @@ func TestSimLargestWritesReachEveryReplica(t *testing.T) {
 	short.Skip(t)
 	simcluster.RunWithShortLogs(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		writes, want := workload.LargestWrites()
-		c.Do(op.SetConfig{Name: "max-value-bytes", Value: "1MiB"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "max-value-bytes", Value: "1MiB"}, op.Local)
 		time.Sleep(time.Second)
 		if _, err := c.Try(writes[0], op.Local); !errors.Is(err, op.ErrRefused) {
 			t.Errorf("the largest value before the limit is raised: %v, want it refused", err)
 		}
-		c.Do(op.SetConfig{Name: "max-value-bytes", Value: "16MiB"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "max-value-bytes", Value: "16MiB"}, op.Local)
 		time.Sleep(time.Second)
 		late := c.Follower(0, 1)
 		c.Halt(late)
@@ -42,7 +43,7 @@ func TestSimLargestWritesReachEveryReplica(t *testing.T) {
 		c.CheckDigests()
 		c.WantValues(want)
 
-		c.Do(op.SetConfig{Name: "max-value-bytes", Value: "1"}, op.Local) // what is there stays, and can be read
+		c.Do(clusterop.SetConfig{Name: "max-value-bytes", Value: "1"}, op.Local) // what is there stays, and can be read
 		for _, m := range c.Init {
 			c.Halt(m.ID)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // TestSimNoLateHolderWrites: holders are paused for longer than their leases and die, while nodes fail. In no register a
@@ -150,7 +151,7 @@ func TestSimAThousandWaitersKeepTheirOrder(t *testing.T) {
 // over before.
 func killLeader(c *simcluster.Cluster, group uint64, stays string) {
 	for c.Leader(group) == stays {
-		c.At(stays, op.Transfer{Group: group, To: c.Without(stays)[0]}, op.Local)
+		c.At(stays, clusterop.Transfer{Group: group, To: c.Without(stays)[0]}, op.Local)
 		time.Sleep(100 * time.Millisecond)
 	}
 	dead := c.Leader(group)

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -32,13 +33,13 @@ type bank struct {
 	up      map[string]*shard.Node
 	faults  []string
 	moved   int
-	unknown []op.Txn
+	unknown []txnop.Txn
 	told    []toldTxn
 }
 
 // toldTxn is a transaction with what its caller was told of it.
 type toldTxn struct {
-	txn     op.Txn
+	txn     txnop.Txn
 	outcome op.Outcome
 }
 
@@ -104,7 +105,7 @@ func (b *bank) at(id string, o op.Op, level op.Level) op.Result {
 }
 
 // txn does a transaction through some node, and notes what was told of it.
-func (b *bank) txn(r *rand.Rand, o op.Txn) op.Result {
+func (b *bank) txn(r *rand.Rand, o txnop.Txn) op.Result {
 	o.ID = binary.BigEndian.AppendUint64(make([]byte, 8), b.ids.Add(1))
 	res := b.at(b.c.Init[r.IntN(len(b.c.Init))].ID, o, op.Local)
 	b.mu.Lock()
@@ -131,12 +132,12 @@ func (b *bank) pick(r *rand.Rand) (from, to []byte) {
 func (b *bank) transfer(r *rand.Rand) {
 	from, to := b.pick(r)
 	amount, none := int64(1+r.IntN(30)), int64(0)
-	b.txn(r, op.Txn{Then: []op.Op{op.Add{Key: from, Delta: -amount, Min: &none}, op.Add{Key: to, Delta: amount}}})
+	b.txn(r, txnop.Txn{Then: []op.Op{op.Add{Key: from, Delta: -amount, Min: &none}, op.Add{Key: to, Delta: amount}}})
 }
 
 // mark raises all marks by one, in one transaction.
 func (b *bank) mark(r *rand.Rand) {
-	var o op.Txn
+	var o txnop.Txn
 	for _, key := range b.marks {
 		o.Then = append(o.Then, op.Add{Key: key, Delta: 1})
 	}
@@ -145,7 +146,7 @@ func (b *bank) mark(r *rand.Rand) {
 
 // audit reads all accounts in one transaction.
 func (b *bank) audit(r *rand.Rand) {
-	var o op.Txn
+	var o txnop.Txn
 	for _, key := range b.accounts {
 		o.Then = append(o.Then, op.Get{Key: key})
 	}
@@ -236,7 +237,7 @@ func (b *bank) settle() {
 // settles what they were not told.
 func (b *bank) checkOutcomes() {
 	for _, o := range b.unknown {
-		settled := op.Outcome(b.c.Do(op.AbortTxn{ID: o.ID, Home: testhash.Hash().Home(o)}, op.Local).Number)
+		settled := op.Outcome(b.c.Do(txnop.AbortTxn{ID: o.ID, Home: txnop.Home(testhash.Hash(), o)}, op.Local).Number)
 		if got := outcomeOf(b.c, o); settled == op.Undecided || got != settled {
 			b.fault("a transaction is %v when it is settled, then %v", settled, got)
 		}

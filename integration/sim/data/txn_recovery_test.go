@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -53,7 +54,7 @@ func TestSimCoordinatorsDieInEveryStep(t *testing.T) {
 		outcomes := map[op.Outcome]int{}
 		for i := range 24 {
 			coordinator := outsider(c)
-			o := op.Txn{ID: fmt.Appendf(nil, "%016d", i)}
+			o := txnop.Txn{ID: fmt.Appendf(nil, "%016d", i)}
 			for _, key := range keys {
 				o.Then = append(o.Then, op.Set{Key: key, Value: fmt.Append(nil, i)})
 			}
@@ -135,7 +136,7 @@ func TestSimWriteSkewIsImpossible(t *testing.T) {
 				node := c.Init[random.IntN(len(c.Init))].ID
 				go func() {
 					time.Sleep(pause)
-					answers <- c.At(node, op.Txn{
+					answers <- c.At(node, txnop.Txn{
 						ID:       fmt.Appendf(nil, "%08d%08d", round, i),
 						Compares: []op.Compare{ifValueIs(doctors[1-i], "on call")},
 						Then:     []op.Op{op.Set{Key: key, Value: []byte("away")}},
@@ -191,7 +192,7 @@ func TestSimFullDisksKeepNoLocks(t *testing.T) {
 		c.Form()
 		key := workload.KeyOf(c.ClusterMap(), 1)
 		a := op.Attempt{ID: make([]byte, op.TxnIDSize), Home: testhash.Hash().SlotOf(workload.KeyOf(c.ClusterMap(), 2)), Deadline: time.Now().UnixMilli() + op.TxnPatience}
-		prepared := c.Through("n1", op.Prepare{Attempt: a, Ops: []op.Op{op.Set{Key: key, Value: []byte("v")}}}, op.Local, time.Second)
+		prepared := c.Through("n1", txnop.Prepare{Attempt: a, Ops: []op.Op{op.Set{Key: key, Value: []byte("v")}}}, op.Local, time.Second)
 		full.Store(true)
 		if res := c.Through("n1", op.Set{Key: key}, op.Local, 100*time.Millisecond); prepared.Err != nil || res.Err == nil {
 			t.Fatalf("prepared %+v; a write on a full disk: %+v", prepared, res)

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 func ifValueIs(key []byte, value string) op.Compare {
@@ -20,9 +21,9 @@ func ifValueIs(key []byte, value string) op.Compare {
 }
 
 // outcomeOf asks until the home group answers.
-func outcomeOf(c *simcluster.Cluster, o op.Txn) op.Outcome {
+func outcomeOf(c *simcluster.Cluster, o txnop.Txn) op.Outcome {
 	c.T.Helper()
-	return op.Outcome(c.Do(op.GetTxn{ID: o.ID, Home: testhash.Hash().Home(o)}, op.Linearizable).Number)
+	return op.Outcome(c.Do(txnop.GetTxn{ID: o.ID, Home: txnop.Home(testhash.Hash(), o)}, op.Linearizable).Number)
 }
 
 // TestSimTransactionsSpanGroups through any node, and tell what a transaction in one
@@ -36,7 +37,7 @@ func TestSimTransactionsSpanGroups(t *testing.T) {
 		a, b, d := workload.KeyOf(m, 1), workload.KeyOf(m, 2), workload.KeyOf(m, 3)
 		for i, member := range c.Init {
 			value := fmt.Sprint(i)
-			o := op.Txn{ID: ids.Next(), Then: []op.Op{
+			o := txnop.Txn{ID: ids.Next(), Then: []op.Op{
 				op.Set{Key: a, Value: []byte(value)}, op.Add{Key: b, Delta: 1}, op.Get{Key: a}, op.Set{Key: d, Value: []byte(value)}, op.Get{Key: d},
 			}}
 			if i > 0 {
@@ -73,24 +74,24 @@ func TestSimTransactionsSpanGroups(t *testing.T) {
 				t.Errorf("the same id again: %+v", again)
 			}
 		}
-		unmet := op.Txn{ID: ids.Next(), Compares: []op.Compare{ifValueIs(a, "4"), ifValueIs(d, "x")}, Then: []op.Op{op.Delete{Key: b}}}
+		unmet := txnop.Txn{ID: ids.Next(), Compares: []op.Compare{ifValueIs(a, "4"), ifValueIs(d, "x")}, Then: []op.Op{op.Delete{Key: b}}}
 		res := c.At("n1", unmet, op.Local)
 		if res.Err != nil || !res.Unmet || len(res.Items) != 1 || string(res.Items[0].Key) != string(d) {
 			t.Errorf("a compare that does not hold: %+v", res)
 		}
 		for _, wrong := range [][]byte{a, b, d} { // the index of another group would spoil the client's session with the home group
-			o := op.Txn{ID: ids.Next(), Compares: []op.Compare{ifValueIs(wrong, "x")}, Then: []op.Op{op.Delete{Key: a}, op.Delete{Key: b}, op.Delete{Key: d}}}
-			if res := c.At("n1", o, op.Local); !res.Unmet || res.Index != 0 && testhash.Hash().SlotOf(wrong) != testhash.Hash().Home(o) {
+			o := txnop.Txn{ID: ids.Next(), Compares: []op.Compare{ifValueIs(wrong, "x")}, Then: []op.Op{op.Delete{Key: a}, op.Delete{Key: b}, op.Delete{Key: d}}}
+			if res := c.At("n1", o, op.Local); !res.Unmet || res.Index != 0 && testhash.Hash().SlotOf(wrong) != txnop.Home(testhash.Hash(), o) {
 				t.Errorf("%s does not hold: %+v, want no index", wrong, res)
 			}
 		}
-		failing := op.Txn{ID: ids.Next(), Then: []op.Op{op.Delete{Key: b}, op.Set{Key: d, Value: []byte("x")}, op.Add{Key: d, Delta: 1}}}
+		failing := txnop.Txn{ID: ids.Next(), Then: []op.Op{op.Delete{Key: b}, op.Set{Key: d, Value: []byte("x")}, op.Add{Key: d, Delta: 1}}}
 		failing.Then = []op.Op{op.Delete{Key: b}, op.Set{Key: a, Cond: op.Cond{Kind: op.CondAbsent}}}
 		if res := c.At("n2", failing, op.Local); !errors.Is(res.Err, op.ErrRefused) {
 			t.Errorf("an operation's condition that does not hold: %+v", res)
 		}
 		time.Sleep(100 * time.Millisecond) // coordinators tell in batches what they have aborted
-		for _, o := range []op.Txn{unmet, failing} {
+		for _, o := range []txnop.Txn{unmet, failing} {
 			if got := outcomeOf(c, o); got != op.Aborted {
 				t.Errorf("outcome %v, want aborted", got)
 			}
@@ -99,15 +100,15 @@ func TestSimTransactionsSpanGroups(t *testing.T) {
 			t.Errorf("b is %q, want 5", got.Value)
 		}
 		for _, part := range []op.Op{
-			op.Prepare{Attempt: op.Attempt{ID: ids.Next()}, Ops: []op.Op{op.Get{Key: a}}}, op.Decide{Attempt: op.Attempt{ID: ids.Next()}},
-			op.Finish{Attempt: op.Attempt{ID: ids.Next()}}, op.Forget{Attempt: op.Attempt{ID: ids.Next()}},
+			txnop.Prepare{Attempt: op.Attempt{ID: ids.Next()}, Ops: []op.Op{op.Get{Key: a}}}, txnop.Decide{Attempt: op.Attempt{ID: ids.Next()}},
+			txnop.Finish{Attempt: op.Attempt{ID: ids.Next()}}, txnop.Forget{Attempt: op.Attempt{ID: ids.Next()}},
 			op.EndTxns{Txns: []op.EndedTxn{{ID: ids.Next(), Outcome: op.Aborted}}},
 		} {
 			if res := c.At("n1", part, op.Local); !errors.Is(res.Err, op.ErrRefused) || res.Err.Field != "code" {
 				t.Errorf("%s from a client: %+v", part.Code(), res)
 			}
 		}
-		if res := c.At("n1", op.Txn{Then: unmet.Then, Compares: unmet.Compares}, op.Local); !errors.Is(res.Err, op.ErrRefused) {
+		if res := c.At("n1", txnop.Txn{Then: unmet.Then, Compares: unmet.Compares}, op.Local); !errors.Is(res.Err, op.ErrRefused) {
 			t.Errorf("without an id: %+v", res)
 		}
 		time.Sleep(time.Second)
@@ -127,7 +128,7 @@ func TestTransactionsOverGroupsWaitForEachOther(t *testing.T) {
 		for i := range callers {
 			all.Go(func() {
 				for range each {
-					o := op.Txn{ID: binary.BigEndian.AppendUint64(make([]byte, 8), ids.Add(1))}
+					o := txnop.Txn{ID: binary.BigEndian.AppendUint64(make([]byte, 8), ids.Add(1))}
 					for _, g := range m.Groups {
 						if g.ID != m.Groups[i%3].ID { // two of three, so each pair has a key in common
 							o.Then = append(o.Then, op.Add{Key: workload.KeyOf(m, g.ID), Delta: 1})

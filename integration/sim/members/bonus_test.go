@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -23,7 +24,7 @@ func TestSimTheLimitFollowsTheRoundingOfValues(t *testing.T) {
 		c := simcluster.NewUnformed(t, 1, 1)
 		c.Tune = func(cfg *shard.Config) { cfg.Room = room }
 		c.Form()
-		c.Do(op.SetConfig{Name: "maxmemory-policy", Value: "allkeys-lru"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "maxmemory-policy", Value: "allkeys-lru"}, op.Local)
 		if capacity := c.ClusterMap().Capacity(); capacity != memory {
 			t.Errorf("the empty cluster has a capacity of %d, want %d", capacity, memory)
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // crashPoint is a step of a change, and who dies right after it.
@@ -139,7 +140,7 @@ func (c *changingCluster) beginChange(what string) {
 		c.forget(node)
 		c.SetNode(node.ID, "lost")
 	case "split":
-		c.Do(op.SetGroups{Number: 3}, op.Local)
+		c.Do(clusterop.SetGroups{Number: 3}, op.Local)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -25,7 +26,7 @@ func TestSimClustersOfEverySizeServeAndFailOver(t *testing.T) {
 				}
 				c.Halt("n1") // a meta voter
 				c.CheckKeys(50)
-				c.Do(op.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local)
+				c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local)
 				c.Restart("n1")
 				time.Sleep(5 * time.Second)
 				for _, m := range c.Init {
@@ -164,7 +165,7 @@ func TestSimMemberOfAnotherClusterIsRefused(t *testing.T) {
 func TestSimAllNodesRestartWithWhatTheyKept(t *testing.T) {
 	simcluster.Run(t, 4, func(t *testing.T, c *simcluster.Cluster) {
 		c.WriteKeys(200)
-		c.Do(op.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local)
 		time.Sleep(3 * time.Second)
 		before := c.ClusterMap()
 		for range 2 {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	callerpkg "github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -85,7 +86,7 @@ func TestSimLostMajorityIsExplained(t *testing.T) {
 				t.Errorf("%s: %v, want %s", who, got, one)
 			}
 		}
-		if res := c.At("n1", op.Transfer{Group: 1}, op.Local); !errors.Is(res.Err, op.ErrUnavailable) || !strings.Contains(res.Err.Error(), "n2 and n3") {
+		if res := c.At("n1", clusterop.Transfer{Group: 1}, op.Local); !errors.Is(res.Err, op.ErrUnavailable) || !strings.Contains(res.Err.Error(), "n2 and n3") {
 			t.Errorf("a transfer: %v", res.Err)
 		}
 		c.Restart("n2")
@@ -173,7 +174,7 @@ func TestSimTransferOutlivesTheMetaLeader(t *testing.T) {
 					continue
 				}
 				c.Fabric.Isolate(silent)
-				if res := c.At(leader, op.Transfer{Group: g.ID, To: to.ID}, op.Local); res.Err != nil {
+				if res := c.At(leader, clusterop.Transfer{Group: g.ID, To: to.ID}, op.Local); res.Err != nil {
 					t.Errorf("group %d to %s, while %s led the meta group and fell silent: %v", g.ID, to.ID, silent, res.Err)
 				}
 				return

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -25,7 +26,7 @@ func TestSimAllNodesKnowWhatHasHappened(t *testing.T) {
 		delete(c.Nodes, "n2")
 		c.Init = append(c.Init[:1], c.Init[2:]...)
 		c.Halt("n1")
-		c.Do(op.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local)
 		c.Restart("n1")
 		c.WaitReady()
 		time.Sleep(5 * time.Second)

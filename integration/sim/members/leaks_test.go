@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
@@ -105,11 +106,11 @@ func (c *lastingCluster) visit(i int) {
 // failToSplit cuts a node off as soon as a group is being divided, until that is given up.
 func (c *lastingCluster) failToSplit(int) {
 	c.T.Helper()
-	c.Do(op.SetGroups{Number: 2}, op.Local)
+	c.Do(clusterop.SetGroups{Number: 2}, op.Local)
 	c.awaitChange(true)
 	c.Fabric.Isolate("n3")
 	c.awaitChange(false)
-	c.Do(op.SetGroups{Number: 1}, op.Local) // otherwise it begins anew
+	c.Do(clusterop.SetGroups{Number: 1}, op.Local) // otherwise it begins anew
 	c.Fabric.HealAll()
 	if n := len(c.ClusterMap().Groups); n != 1 {
 		c.T.Fatalf("the split was not given up: there are %d groups", n)

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/shard"
@@ -24,7 +25,7 @@ func newLendingCluster(t *testing.T, policy string) *simcluster.Cluster {
 	c := simcluster.NewUnformed(t, 3, 4)
 	c.Tune = func(cfg *shard.Config) { cfg.Room = lendingRoom }
 	c.Form()
-	c.Do(op.SetConfig{Name: "maxmemory-policy", Value: policy}, op.Local)
+	c.Do(clusterop.SetConfig{Name: "maxmemory-policy", Value: policy}, op.Local)
 	return c
 }
 
@@ -48,7 +49,7 @@ func fillWithValues(c *simcluster.Cluster, prefix string, bytes, value int64) (r
 	return refused
 }
 
-func totalAt(c *simcluster.Cluster, node string) (total op.ReplicaStatus) {
+func totalAt(c *simcluster.Cluster, node string) (total clusterop.ReplicaStatus) {
 	for _, r := range c.StatusOf(node).Replicas {
 		total.Bytes += r.Bytes
 		total.Evicted += r.Evicted
@@ -65,7 +66,7 @@ func TestSimOneGroupBorrowsWhatOthersLeaveFree(t *testing.T) {
 				simcluster.InFakeTime(t, func(t *testing.T) {
 					c := newLendingCluster(t, policy)
 					if name == "quota" {
-						c.Do(op.SetRule{Rule: rule.Rule{Prefix: "p", MaxBytes: size}}, op.Local)
+						c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "p", MaxBytes: size}}, op.Local)
 					}
 					refused := fillPrefix(c, "p{tag}", size/2)
 					if total := totalAt(c, "n2"); refused > 0 || total.Evicted > 0 || total.Limit != lendingRoom {
@@ -103,13 +104,13 @@ func TestSimFullCacheEvictsForItsReplicas(t *testing.T) {
 			})
 			time.Sleep(3 * time.Second)
 		}
-		c.Do(op.SetConfig{Name: placement.ReplicasSetting, Value: "1"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: placement.ReplicasSetting, Value: "1"}, op.Local)
 		awaitReplicas(1)
 		fillPrefix(c, "p", lendingRoom*5/4)
 		if err := setReplicas("3 evict"); err == nil || !strings.Contains(err.Error(), "maxmemory-policy noeviction") {
 			t.Fatalf("without evictable keys: %v", err)
 		}
-		c.Do(op.SetConfig{Name: "maxmemory-policy", Value: "allkeys-lru"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "maxmemory-policy", Value: "allkeys-lru"}, op.Local)
 		time.Sleep(time.Second)
 		if err := setReplicas("3"); err == nil || !strings.Contains(err.Error(), `"3 evict" to lose about 2.0 MiB`) {
 			t.Fatalf("without consent: %v", err)

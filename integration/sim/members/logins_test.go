@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/auth/login"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 func TestSimVerifiersOutliveAllButARestartOfAllNodes(t *testing.T) {
@@ -29,7 +30,7 @@ func TestSimVerifiersOutliveAllButARestartOfAllNodes(t *testing.T) {
 				}
 			}
 		}
-		res := c.At("n1", op.SetUser{Account: account}, op.Linearizable)
+		res := c.At("n1", clusterop.SetUser{Account: account}, op.Linearizable)
 		if res.Err != nil {
 			t.Fatal(res.Err)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 	callerpkg "github.com/ringraft/ringraft/transport/caller"
@@ -114,7 +115,7 @@ func (c *changingCluster) disturb() {
 	victim := c.inUse[c.random.IntN(len(c.inUse))]
 	pause := time.Duration(c.random.IntN(3000)) * time.Millisecond
 	if c.random.IntN(3) == 0 { // each node is a zone
-		c.Do(op.SetReaders{Zone: victim.ID, Count: int64(c.random.IntN(2))}, op.Local)
+		c.Do(clusterop.SetReaders{Zone: victim.ID, Count: int64(c.random.IntN(2))}, op.Local)
 	}
 	if c.random.IntN(4) == 0 {
 		c.Divide(c.inUse[c.random.IntN(len(c.inUse))].ID)
@@ -161,7 +162,7 @@ func TestSimMembersChangeWithColdReplicas(t *testing.T) {
 // chooseMemoryCopies gives each group a cold replica, if the seed says so.
 func chooseMemoryCopies(c *simcluster.Cluster, seed uint64) {
 	if simcluster.HasWitness(seed) {
-		c.Do(op.SetConfig{Name: "memory-copies", Value: "2"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "memory-copies", Value: "2"}, op.Local)
 		c.Settle("cold", func(m placement.Map) bool { return len(m.Groups[len(m.Groups)-1].Cold) > 0 })
 	}
 }
@@ -219,7 +220,7 @@ func (c *changingCluster) inStep(m placement.Map) bool {
 func (c *changingCluster) checkReplicas() {
 	c.T.Helper()
 	for _, g := range c.ClusterMap().Groups {
-		var all []op.ReplicaStatus
+		var all []clusterop.ReplicaStatus
 		for try := 0; ; try++ {
 			all = all[:0]
 			for _, r := range g.Replicas {
@@ -233,8 +234,8 @@ func (c *changingCluster) checkReplicas() {
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
-		warm := slices.DeleteFunc(all, func(r op.ReplicaStatus) bool { return r.Cold })
-		if len(warm) < 2 || slices.ContainsFunc(warm, func(r op.ReplicaStatus) bool { return r.Digest != warm[0].Digest }) {
+		warm := slices.DeleteFunc(all, func(r clusterop.ReplicaStatus) bool { return r.Cold })
+		if len(warm) < 2 || slices.ContainsFunc(warm, func(r clusterop.ReplicaStatus) bool { return r.Digest != warm[0].Digest }) {
 			c.T.Errorf("group %d has too few warm replicas, or they differ: %+v", g.ID, warm)
 		}
 	}

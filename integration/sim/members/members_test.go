@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -58,7 +59,7 @@ func TestSimNodesStayIfOthersHaveNoRoom(t *testing.T) {
 		}
 		c.Join("n4")
 		c.Settle("spread over n4", func(m placement.Map) bool { return len(m.Replicas("n4")) == 3 })
-		_, err := c.Try(op.SetNode{Node: "n2", State: "leaving"}, op.Local)
+		_, err := c.Try(clusterop.SetNode{Node: "n2", State: "leaving"}, op.Local)
 		if err == nil || !strings.Contains(err.Error(), "no room") {
 			t.Errorf("n2 leaves, though the others are full: %v", err)
 		}
@@ -214,7 +215,7 @@ func TestSimDrainsCanBeTakenBack(t *testing.T) {
 		c.Settle("off n2 and n3", empty)
 		c.Restart("n3")
 		c.Settle("still off n3", empty)
-		if _, err := c.Try(op.SetNode{Node: "n4", State: "leaving"}, op.Local); err == nil || !strings.Contains(err.Error(), "no other node can take its replicas") {
+		if _, err := c.Try(clusterop.SetNode{Node: "n4", State: "leaving"}, op.Local); err == nil || !strings.Contains(err.Error(), "no other node can take its replicas") {
 			t.Errorf("one of three nodes that are left leaves: %v", err)
 		}
 		stop()
@@ -226,7 +227,7 @@ func TestSimNoMajorityIsGivenUp(t *testing.T) {
 	simcluster.Run(t, 2, func(t *testing.T, c *simcluster.Cluster) {
 		c.Halt("n2")
 		time.Sleep(time.Second)
-		if _, err := c.Try(op.SetNode{Node: "n3", State: "lost"}, op.Local); err == nil || !strings.Contains(err.Error(), "has no majority without it; start the other nodes again") {
+		if _, err := c.Try(clusterop.SetNode{Node: "n3", State: "lost"}, op.Local); err == nil || !strings.Contains(err.Error(), "has no majority without it; start the other nodes again") {
 			t.Errorf("n3 is declared lost while n2 is down: %v", err)
 		}
 		c.SetNode("n2", "lost")

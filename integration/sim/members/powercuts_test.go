@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -170,9 +171,9 @@ func (g *powerGrid) strike() {
 
 // moveReplicas lets a node leave, or takes that back, which aborts its moves. Three nodes refuse it.
 func (g *powerGrid) moveReplicas(id string) {
-	change := op.SetNode{Node: g.leaving, State: "member"}
+	change := clusterop.SetNode{Node: g.leaving, State: "member"}
 	if g.leaving == "" {
-		change = op.SetNode{Node: id, State: "leaving"}
+		change = clusterop.SetNode{Node: id, State: "leaving"}
 	}
 	res, err := g.cluster.Try(change, op.Local)
 	switch {

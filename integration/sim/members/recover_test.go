@@ -7,6 +7,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -17,7 +19,7 @@ func TestSimLostMajorityIsRecovered(t *testing.T) {
 	simcluster.Run(t, 3, func(t *testing.T, c *simcluster.Cluster) {
 		key := []byte("k")
 		before := c.Do(op.Set{Key: key, Value: []byte("1"), TTL: time.Hour.Milliseconds()}, op.Local).Version
-		lock := op.Acquire{Name: []byte("lock"), Units: 1, Of: 1, TTL: time.Hour.Milliseconds()}
+		lock := lockop.Acquire{Name: []byte("lock"), Units: 1, Of: 1, TTL: time.Hour.Milliseconds()}
 		token := c.Do(lock, op.Local).Version
 		time.Sleep(time.Second) // all have it
 		for id := range c.Nodes {
@@ -52,7 +54,7 @@ func TestSimLostMajorityIsRecovered(t *testing.T) {
 		if res := c.Do(lock, op.Local); !res.Unmet || res.Version != token {
 			t.Errorf("%+v after the recovery, want the lock held with token %d", res, token)
 		}
-		c.Do(op.Release{Name: lock.Name, Token: token}, op.Local)
+		c.Do(lockop.Release{Name: lock.Name, Token: token}, op.Local)
 		if next := c.Do(lock, op.Local).Version; next <= token+1000 {
 			t.Errorf("token %d after %d: the lost nodes may have given it out", next, token)
 		}
@@ -90,17 +92,17 @@ func TestSimGroupIsRecovered(t *testing.T) {
 		key := workload.KeyOf(m, m.Groups[0].ID)
 		before := c.Do(op.Set{Key: key, Value: []byte("1")}, op.Local).Version
 		time.Sleep(time.Second)
-		if res := c.At(left, op.Recover{Group: 1, Node: left}, op.Local); !res.Err.Is(op.ErrRefused) {
+		if res := c.At(left, clusterop.Recover{Group: 1, Node: left}, op.Local); !res.Err.Is(op.ErrRefused) {
 			t.Errorf("a group with a majority: %+v", res)
 		}
 		for _, r := range lost {
 			c.Halt(r.Node)
 		}
 		time.Sleep(3 * time.Second)
-		if res := c.At(left, op.Recover{Group: 1, Node: lost[0].Node}, op.Local); !res.Err.Is(op.ErrRefused) {
+		if res := c.At(left, clusterop.Recover{Group: 1, Node: lost[0].Node}, op.Local); !res.Err.Is(op.ErrRefused) {
 			t.Errorf("from a replica that does not answer: %+v", res)
 		}
-		if res := c.At(left, op.Recover{Group: 1, Node: left}, op.Local); res.Err != nil {
+		if res := c.At(left, clusterop.Recover{Group: 1, Node: left}, op.Local); res.Err != nil {
 			t.Fatal(res.Err)
 		}
 		time.Sleep(5 * time.Second)

@@ -16,6 +16,10 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/data/prefixlock"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/shard"
@@ -66,8 +70,8 @@ func TestSimAGroupThatHasLostItsDataReturnsEmpty(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			runCache(t, shape.nodes, shape.witnesses, 1, func(t *testing.T, c *simcluster.Cluster) {
 				key := []byte("k")
-				lock := op.Acquire{Name: []byte("lock"), Units: 1, Of: 1, TTL: time.Hour.Milliseconds()}
-				c.Do(op.SetRule{Rule: rule.Rule{Prefix: "kept:", Compress: true}}, op.Local)
+				lock := lockop.Acquire{Name: []byte("lock"), Units: 1, Of: 1, TTL: time.Hour.Milliseconds()}
+				c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "kept:", Compress: true}}, op.Local)
 				var version, token uint64
 				for round := 1; round <= 3; round++ {
 					nextVersion := c.Do(op.Set{Key: key, Value: []byte("old")}, op.Local).Version
@@ -104,7 +108,7 @@ func TestSimADeleteThatTheSurvivorHasMissedHolds(t *testing.T) {
 		restart(c, "n1", "n2")
 		wantEmpty(c, key) // without n3, which has never been told
 		c.Do(op.Set{Key: []byte("new"), Value: []byte("1")}, op.Local)
-		c.Do(op.SetRule{Rule: rule.Rule{Prefix: "later:", Compress: true}}, op.Local)
+		c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "later:", Compress: true}}, op.Local)
 		c.Restart("n3") // it builds the empty state from a later map
 		c.AwaitWhole()
 		wantEmpty(c, key)
@@ -228,7 +232,7 @@ func TestSimARepairCopiesOneGroupAfterTheOther(t *testing.T) {
 func TestSimAGroupThatIsResetLateTakesNewReplicas(t *testing.T) {
 	runCache(t, 3, 0, 1, func(t *testing.T, c *simcluster.Cluster) {
 		for i := range 100 {
-			c.Do(op.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(1<<20 + i)}, op.Local)
+			c.Do(clusterop.SetConfig{Name: "max-value-bytes", Value: fmt.Sprint(1<<20 + i)}, op.Local)
 		}
 		for _, nodes := range [][]string{{"n1", "n2", "n3"}, {"n3"}} {
 			c.Do(op.Set{Key: []byte("k")}, op.Local)
@@ -253,8 +257,8 @@ func TestSimAResetOfTheHomeGroupBringsNoOldValueBack(t *testing.T) {
 		var ids simcluster.TxnIDs
 		attempt := op.Attempt{ID: ids.Next(), Number: 1, Home: m.SlotOf(home), Deadline: time.Now().UnixMilli() + op.TxnPatience}
 		coordinator := c.Nodes["n3"].Caller
-		prepared := coordinator.DoPart(t.Context(), op.Prepare{Attempt: attempt, Ops: []op.Op{op.Set{Key: other, Value: []byte("new")}}}, nil)
-		decided := coordinator.DoPart(t.Context(), op.Decide{Attempt: attempt, Commit: true, Participants: []uint16{m.SlotOf(other)}}, nil)
+		prepared := coordinator.DoPart(t.Context(), txnop.Prepare{Attempt: attempt, Ops: []op.Op{op.Set{Key: other, Value: []byte("new")}}}, nil)
+		decided := coordinator.DoPart(t.Context(), txnop.Decide{Attempt: attempt, Commit: true, Participants: []uint16{m.SlotOf(other)}}, nil)
 		if prepared.Err != nil || decided.Number != int64(op.Committed) {
 			t.Fatalf("prepared %+v, decided %+v", prepared, decided)
 		}
@@ -264,7 +268,7 @@ func TestSimAResetOfTheHomeGroupBringsNoOldValueBack(t *testing.T) {
 		}
 		restart(c, "n1", "n2")
 		wantEmpty(c, other)
-		if res := c.Do(op.AbortTxn{ID: attempt.ID, Home: attempt.Home}, op.Local); res.Number != int64(op.Undecided) {
+		if res := c.Do(txnop.AbortTxn{ID: attempt.ID, Home: attempt.Home}, op.Local); res.Number != int64(op.Undecided) {
 			t.Errorf("a client that has lost the answer learns that the transaction is %v", op.Outcome(res.Number))
 		}
 		time.Sleep(op.TxnPatience * time.Millisecond)
@@ -279,17 +283,17 @@ func TestSimAResetOfTheHomeGroupBringsNoInvalidatedKeyBack(t *testing.T) {
 	runCache(t, 3, 0, 2, func(t *testing.T, c *simcluster.Cluster) {
 		m := c.ClusterMap()
 		home, page := workload.KeyOf(m, 1), workload.KeyOf(m, 2)
-		lock := op.LockPrefixes{Slots: []uint16{m.SlotOf(page)}, ID: 1, Prefixes: [][]byte{page}}
+		lock := txnop.LockPrefixes{Slots: []uint16{m.SlotOf(page)}, ID: 1, Prefixes: [][]byte{page}}
 		list := op.Attach{Key: prefixlock.ListKey(lock.Key(), 0), Value: prefixlock.Append(nil, page)}
 		present := op.Cond{Kind: op.CondPresent}
 		var ids simcluster.TxnIDs
 		attempt := op.Attempt{ID: ids.Next(), Number: 1, Home: m.SlotOf(home), Deadline: time.Now().UnixMilli() + op.TxnPatience}
-		prepare := op.Prepare{
+		prepare := txnop.Prepare{
 			Attempt:  attempt,
 			Compares: []op.Compare{{Key: lock.Key(), Cond: present}, {Key: list.Key, Cond: present}},
 			Ops:      []op.Op{op.Delete{Key: lock.Key()}},
 		}
-		decide := op.Decide{Attempt: attempt, Commit: true, Participants: []uint16{m.SlotOf(page)}}
+		decide := txnop.Decide{Attempt: attempt, Commit: true, Participants: []uint16{m.SlotOf(page)}}
 		for _, o := range []op.Op{op.Set{Key: page, Value: []byte("old")}, lock, list, prepare, decide} {
 			if res := c.Nodes["n3"].Caller.DoPart(t.Context(), o, nil); res.Err != nil || res.Unmet {
 				t.Fatalf("%s: %+v", o.Code(), res)
@@ -379,7 +383,7 @@ func TestSimARecoveredReplicaConfirmsNoOldLeader(t *testing.T) {
 			}
 		}
 		time.Sleep(5 * time.Second)
-		if res := c.At(survivor, op.Recover{Group: 1, Node: survivor}, op.Local); res.Err != nil {
+		if res := c.At(survivor, clusterop.Recover{Group: 1, Node: survivor}, op.Local); res.Err != nil {
 			t.Fatal(res.Err)
 		}
 		replaced := func() bool { return c.At(survivor, op.Set{Key: key, Value: []byte("new")}, op.Local).Err == nil }
@@ -444,8 +448,8 @@ func TestSimResetsBesideLastingDataNeedAConfirmation(t *testing.T) {
 	for name, write := range map[string]op.Op{
 		"":                op.Set{Key: []byte("cached"), Value: []byte("v"), TTL: 1 << 30},
 		"a protected key": op.Set{Key: []byte("k"), Value: []byte("v"), Protect: true},
-		"a lock":          op.Acquire{Name: []byte("lock"), Units: 1, Of: 1, TTL: time.Hour.Milliseconds()},
-		"an outbox":       op.Txn{Then: []op.Op{op.Emit{Key: []byte("k"), Outbox: []byte("orders"), Body: []byte("e"), Keep: 1 << 30}}},
+		"a lock":          lockop.Acquire{Name: []byte("lock"), Units: 1, Of: 1, TTL: time.Hour.Milliseconds()},
+		"an outbox":       txnop.Txn{Then: []op.Op{outboxop.Emit{Key: []byte("k"), Outbox: []byte("orders"), Body: []byte("e"), Keep: 1 << 30}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simcluster.Run(t, 2, func(t *testing.T, c *simcluster.Cluster) {

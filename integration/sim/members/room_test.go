@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/shard"
@@ -48,10 +49,10 @@ func TestSimLimitsFollowTheNodesMemory(t *testing.T) {
 		fill(13)
 		c.Join("n6")
 		fill(16)
-		if _, err := c.Try(op.SetNode{Node: "n6", State: "leaving"}, op.Local); err == nil || !strings.Contains(err.Error(), "no room") {
+		if _, err := c.Try(clusterop.SetNode{Node: "n6", State: "leaving"}, op.Local); err == nil || !strings.Contains(err.Error(), "no room") {
 			t.Fatalf("n6 leaves, although that evicts: %v", err)
 		}
-		c.Do(op.SetConfig{Name: "replace-after", Value: "1m"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "replace-after", Value: "1m"}, op.Local)
 		c.Halt("n6")
 		delete(c.Nodes, "n6")
 		time.Sleep(70 * time.Second)
@@ -90,7 +91,7 @@ func TestSimExistingClustersKeepTheirLimits(t *testing.T) {
 			}
 		}
 		check(10*mib, op.DefaultMaxBytes)
-		c.Do(op.SetConfig{Name: "max-bytes", Value: "auto"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "auto"}, op.Local)
 		check(10*mib, 10*mib)
 	})
 }
@@ -106,7 +107,7 @@ func TestSimFullClusterWithHashTagsGrows(t *testing.T) {
 			cfg.Standalone = true
 		}
 		c.Form()
-		c.Do(op.SetRule{Rule: rule.Rule{Prefix: "quota:", MaxBytes: 3 * mib}}, op.Local)
+		c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "quota:", MaxBytes: 3 * mib}}, op.Local)
 		cl := c.From("n1")
 		for _, part := range []struct {
 			prefix string
@@ -150,14 +151,14 @@ func TestSimReplicasCanBeRaised(t *testing.T) {
 		}
 		refused := func(value, want string) {
 			t.Helper()
-			if _, err := c.Try(op.SetConfig{Name: "replicas", Value: value}, op.Local); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := c.Try(clusterop.SetConfig{Name: "replicas", Value: value}, op.Local); err == nil || !strings.Contains(err.Error(), want) {
 				t.Fatalf("replicas %s: %v, want %q", value, err, want)
 			}
 		}
 		refused("2", "must be 1, 3, 5 or 7")
 		refused("3", "no room")
-		c.Do(op.SetConfig{Name: "maxmemory", Value: "12MiB"}, op.Local)
-		c.Do(op.SetConfig{Name: "replicas", Value: "3"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "maxmemory", Value: "12MiB"}, op.Local)
+		c.Do(clusterop.SetConfig{Name: "replicas", Value: "3"}, op.Local)
 		c.Settle("three replicas", func(m placement.Map) bool {
 			return len(m.Replicas("n1"))+len(m.Replicas("n2"))+len(m.Replicas("n3")) == 9
 		})

@@ -10,13 +10,14 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 )
 
 func setReplicas(c *simcluster.Cluster, n int) {
 	c.T.Helper()
-	c.Do(op.SetConfig{Name: placement.ReplicasSetting, Value: strconv.Itoa(n)}, op.Local)
+	c.Do(clusterop.SetConfig{Name: placement.ReplicasSetting, Value: strconv.Itoa(n)}, op.Local)
 }
 
 // awaitReplicas waits until each group has n voters, in the map and in Raft.

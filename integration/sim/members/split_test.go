@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -35,7 +36,7 @@ func TestSimGroupsSplit(t *testing.T) {
 func TestSimAnOldMapDoesNotRefuseANewIndex(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		c.SlowDisks(1) // so that the slots take some time to move
-		c.Do(op.SetGroups{Number: 2}, op.Local)
+		c.Do(clusterop.SetGroups{Number: 2}, op.Local)
 		leader, began, toldToRepeat := c.Leader(1), time.Now(), false
 		get := op.MGet{Keys: bytes.Fields([]byte("a b c d e f g h"))} // some of them move
 		for node := c.Nodes[leader].Running(); len(node.Map().Groups) < 2; time.Sleep(time.Millisecond) {
@@ -58,8 +59,8 @@ func TestSimRepairsComeBeforeSplits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 				c.WriteKeys(40)
-				c.Do(op.Transfer{Group: 1, To: "n1"}, op.Local)
-				c.Do(op.SetGroups{Number: 2}, op.Local)
+				c.Do(clusterop.Transfer{Group: 1, To: "n1"}, op.Local)
+				c.Do(clusterop.SetGroups{Number: 2}, op.Local)
 				awaitMoment(c, "splitting", func(m placement.Map) bool {
 					return m.Groups[0].Dividing() && c.Nodes["n3"].Store.Born(2, m.Groups[0].Change.ID)
 				})
@@ -81,8 +82,8 @@ func TestSimASlowSplitYieldsToARepair(t *testing.T) {
 		c.Tune = func(cfg *shard.Config) { cfg.Replicas = 5 }
 		c.Form()
 		c.WriteKeys(40)
-		c.Do(op.Transfer{Group: 1, To: "n1"}, op.Local)
-		c.Do(op.SetGroups{Number: 2}, op.Local)
+		c.Do(clusterop.Transfer{Group: 1, To: "n1"}, op.Local)
+		c.Do(clusterop.SetGroups{Number: 2}, op.Local)
 		awaitMoment(c, "splitting", func(m placement.Map) bool { return m.Groups[0].Dividing() })
 		c.Halt("n5")
 		restartWithout(c, "n2", 1)

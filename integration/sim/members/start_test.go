@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -103,7 +104,7 @@ func TestSimMixedFilesAndLateAnswers(t *testing.T) {
 			simulateDisks(t, "", []string{"n3"}, func(t *testing.T, c *diskCluster) {
 				dice := rand.New(rand.NewPCG(seed, 0))
 				c.backUp("n3")
-				c.Do(op.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local)
+				c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "9MiB"}, op.Local)
 				c.WriteKeys(50)
 				time.Sleep(time.Second)
 				c.down("n3")
@@ -159,7 +160,7 @@ func TestSimReplacedCopyRejoinsWhenAnswersComeLate(t *testing.T) {
 func TestSimLateWitnessStopsAnOldCopy(t *testing.T) {
 	simulateDisks(t, "", []string{"n3"}, func(t *testing.T, c *diskCluster) {
 		restore := c.backUp("n3")
-		c.Do(op.Transfer{Group: 1, To: "n1"}, op.Local)
+		c.Do(clusterop.Transfer{Group: 1, To: "n1"}, op.Local)
 		c.WriteKeys(50)
 		time.Sleep(time.Second)
 		c.Fabric.Isolate("n3")

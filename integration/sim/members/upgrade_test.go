@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -31,7 +32,7 @@ func TestSimUpgradeNeedsEveryNode(t *testing.T) {
 		}
 		refused := func(node, want string) {
 			t.Helper()
-			res := c.At(node, op.Upgrade{}, op.Local)
+			res := c.At(node, clusterop.Upgrade{}, op.Local)
 			if res.Err == nil || !strings.Contains(res.Err.Error(), want) || c.ClusterMap().FeatureLevel != compat.Oldest {
 				t.Errorf("upgrade: %+v, level %d; want a refusal that says %q", res.Err, c.ClusterMap().FeatureLevel, want)
 			}
@@ -45,7 +46,7 @@ func TestSimUpgradeNeedsEveryNode(t *testing.T) {
 		refused("n1", "n3 does not answer")
 		c.Restart("n3")
 		c.WaitReady()
-		if res := c.Do(op.Upgrade{}, op.Local); res.Number != compat.Newest {
+		if res := c.Do(clusterop.Upgrade{}, op.Local); res.Number != compat.Newest {
 			t.Errorf("upgrade: %+v, want level %d", res, compat.Newest)
 		}
 		time.Sleep(time.Second) // all nodes have the new map

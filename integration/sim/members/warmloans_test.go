@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -70,7 +71,7 @@ func TestSimAKeyInUseOutlastsUnusedOnesOfOtherGroups(t *testing.T) {
 				c := &hotHash{Cluster: newLendingCluster(t, "allkeys-lru"), key: []byte("p catalog"), size: lendingRoom, spares: tc.spares}
 				if tc.quota {
 					c.size /= 2
-					c.Do(op.SetRule{Rule: rule.Rule{Prefix: "p", MaxBytes: c.size}}, op.Local)
+					c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "p", MaxBytes: c.size}}, op.Local)
 				}
 				if tc.full {
 					c.flood(c.size*5/4, func() {})

@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/keyslot"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/resp"
@@ -160,7 +161,7 @@ func (c *portCluster) followerOf(id uint64) string {
 // moveLeader returns the new leader. It stays for at least three seconds.
 func (c *portCluster) moveLeader(group uint64) string {
 	next := c.followerOf(group)
-	if res := c.Do(op.Transfer{Group: group, To: next}, op.Local); res.Err != nil {
+	if res := c.Do(clusterop.Transfer{Group: group, To: next}, op.Local); res.Err != nil {
 		c.T.Fatal(res.Err)
 	}
 	time.Sleep(10 * farRoundTrip)

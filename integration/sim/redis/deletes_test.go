@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // A prefix lock holds up the DEL in one group.
@@ -20,7 +21,7 @@ func TestSimADelOverSeveralGroupsIsAtomic(t *testing.T) {
 		c := newFarCluster(t, 4)
 		c.open()
 		m := c.ClusterMap()
-		lock := op.LockPrefixes{Slots: []uint16{m.SlotOf([]byte("d"))}, ID: 1, Prefixes: [][]byte{[]byte("d")}}
+		lock := txnop.LockPrefixes{Slots: []uint16{m.SlotOf([]byte("d"))}, ID: 1, Prefixes: [][]byte{[]byte("d")}}
 		for _, command := range []string{"DEL", "UNLINK"} {
 			c.wantReply(c.master, "MSET a 1 b 1 c 1 d 1", "+OK\r\n")
 			time.Sleep(time.Second) // the last lock's writers have their turn

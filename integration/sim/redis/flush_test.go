@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // manyKeys are more than two groups remove before they answer a flush.
@@ -63,7 +64,7 @@ func TestSimFlushWaitsForLockedKeys(t *testing.T) {
 		writer := c.connect("n1")
 		writer.want("OK", c.each("SET %s v")...)
 		a := op.Attempt{ID: make([]byte, op.TxnIDSize), Home: testhash.Hash().SlotOf([]byte(c.keys[1])), Deadline: time.Now().UnixMilli() + 1000}
-		prepare := op.Prepare{Attempt: a, Ops: []op.Op{op.Set{Key: []byte(c.keys[0])}}}
+		prepare := txnop.Prepare{Attempt: a, Ops: []op.Op{op.Set{Key: []byte(c.keys[0])}}}
 		if res := c.Through("n1", prepare, op.Local, time.Second); res.Err != nil {
 			t.Fatal(res.Err)
 		}

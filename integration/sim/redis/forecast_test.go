@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/data/forecast"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement/census"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -53,8 +54,8 @@ func startCacheAside(t *testing.T, trace cacheTrace, memory float64) *cacheAside
 	c := simcluster.New(t, 3, trace.groups)
 	a := &cacheAside{t: t, cluster: c, cacheTrace: trace, random: rand.New(rand.NewPCG(1, 2))}
 	a.readCounts = readCounts{map[bool]float64{}, map[bool]float64{}}
-	c.Do(op.SetConfig{Name: "max-bytes", Value: strconv.Itoa(int(memory * float64(trace.limit)))}, op.Local)
-	c.Do(op.SetRule{Rule: rule.Rule{Prefix: hashPrefix, Evict: "allkeys-lru", MaxBytes: int64(memory * float64(trace.quota))}}, op.Local)
+	c.Do(clusterop.SetConfig{Name: "max-bytes", Value: strconv.Itoa(int(memory * float64(trace.limit)))}, op.Local)
+	c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: hashPrefix, Evict: "allkeys-lru", MaxBytes: int64(memory * float64(trace.quota))}}, op.Local)
 	for _, m := range c.Init {
 		conn := c.ServeRedis(m.ID).Dial()
 		t.Cleanup(func() { conn.Socket.Close() })
@@ -216,11 +217,11 @@ func TestSimForecastStartsAgainForAnotherLeaderOrLimit(t *testing.T) {
 		a.run()
 		want("with reads after a failover", "", forecast.AtLeast)
 
-		a.cluster.Do(op.SetConfig{Name: "max-bytes", Value: "2MiB"}, op.Local)
+		a.cluster.Do(clusterop.SetConfig{Name: "max-bytes", Value: "2MiB"}, op.Local)
 		time.Sleep(2 * time.Second)
 		want("with another limit", forecast.TooFewSamples, "")
 
-		a.cluster.Do(op.SetConfig{Name: "maxmemory-policy", Value: "allkeys-lfu"}, op.Local)
+		a.cluster.Do(clusterop.SetConfig{Name: "maxmemory-policy", Value: "allkeys-lfu"}, op.Local)
 		time.Sleep(2 * time.Second)
 		a.run()
 		want("under LFU", forecast.NotLRU, "")

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/redisconn"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // slowCleanup deletes 100 pages under a prefix lock. At level linearizable, each SCAN takes a round trip.
@@ -142,7 +143,7 @@ func TestSimAScriptOfASilentNodeWaitsOnlyBriefly(t *testing.T) {
 	inRemoteGroup(t, func(t *testing.T, c *scaleCluster) {
 		leader := c.Leader(c.group.ID)
 		m := c.ClusterMap()
-		lock := op.LockPrefixes{Slots: []uint16{m.SlotOf([]byte(c.tag))}, ID: 1, Prefixes: [][]byte{[]byte(c.tag)}}
+		lock := txnop.LockPrefixes{Slots: []uint16{m.SlotOf([]byte(c.tag))}, ID: 1, Prefixes: [][]byte{[]byte(c.tag)}}
 		c.At(leader, lock, op.Local)
 		reply := c.beginCommand(c.fronts.dial(c.entry), `EVAL "redis.call('set', KEYS[1], 'old')" 1 `+c.tag)
 		time.Sleep(100 * time.Millisecond)

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -178,7 +179,7 @@ func TestSimElementsComeBackFromDeadNodes(t *testing.T) {
 		for _, command := range []string{"BRPOP q 0", "LPOP q", finalPop} {
 			t.Run(command+", "+name, func(t *testing.T) {
 				simcluster.Run(t, 2, func(t *testing.T, c *simcluster.Cluster) {
-					c.Do(op.SetRule{Rule: rule.Rule{Prefix: "q", Redelivery: command == "LPOP q"}}, op.Local)
+					c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "q", Redelivery: command == "LPOP q"}}, op.Local)
 					conns := map[string]*redisconn.Conn{}
 					for _, id := range []string{"n1", "n2"} {
 						near, far := net.Pipe()

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/redisconn"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/rule"
 )
 
@@ -24,9 +25,9 @@ func TestSimARuleTurnsRedeliveryOff(t *testing.T) {
 	}
 	returned := map[string]string{"codes:": ":0", "codes:retried:": ":1", "jobs:": ":1"}
 	simcluster.Run(t, 2, func(t *testing.T, c *simcluster.Cluster) {
-		c.Do(op.SetRule{Rule: rule.Rule{Prefix: "codes:", NoRedelivery: true}}, op.Local)
-		c.Do(op.SetRule{Rule: rule.Rule{Prefix: "codes:retried:", Redelivery: true}}, op.Local)
-		c.Do(op.SetRule{Rule: rule.Rule{Prefix: "jobs:", Redelivery: true}}, op.Local)
+		c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "codes:", NoRedelivery: true}}, op.Local)
+		c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "codes:retried:", Redelivery: true}}, op.Local)
+		c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "jobs:", Redelivery: true}}, op.Local)
 		dying := c.ServeRedis("n1")
 		surviving := c.ServeRedis("n2")
 		start := func(front chan<- net.Conn, command, key string) *redisconn.Conn {

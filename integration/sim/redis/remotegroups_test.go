@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp"
 	"github.com/ringraft/ringraft/shard"
 	callerpkg "github.com/ringraft/ringraft/transport/caller"
@@ -89,7 +90,9 @@ func TestSimAForwardedScriptRunsOnceAndKeepsItsReply(t *testing.T) {
 			c.Halt,
 			c.Fabric.Isolate,
 			func(leader string) { c.Fabric.Reset(leader, c.entry) },
-			func(leader string) { c.Do(op.Transfer{Group: c.group.ID, To: c.followerBeside(leader)}, op.Local) },
+			func(leader string) {
+				c.Do(clusterop.Transfer{Group: c.group.ID, To: c.followerBeside(leader)}, op.Local)
+			},
 		}
 		for _, fault := range faults {
 			for delay := farRoundTrip / 4; delay < 2*farRoundTrip; delay += farRoundTrip / 2 {

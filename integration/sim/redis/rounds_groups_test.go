@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // roundTime is how long a round trip between nodes takes in a roundsCluster, in fake time.
@@ -33,7 +34,7 @@ func newRoundsCluster(sim *simcluster.Cluster) *roundsCluster {
 	m := c.ClusterMap()
 	for _, g := range m.Groups {
 		c.keys = append(c.keys, string(workload.KeyOf(m, g.ID)))
-		c.Do(op.Transfer{Group: g.ID, To: "n1"}, op.Local)
+		c.Do(clusterop.Transfer{Group: g.ID, To: "n1"}, op.Local)
 	}
 	time.Sleep(3 * time.Second)
 	c.Fabric.SetDelay(roundTime / 2)

@@ -13,7 +13,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/redisconn"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // Round trips between nodes, counted in fake time. Only the network takes time there, so a duration is a count.
@@ -80,7 +80,7 @@ func (c *farCluster) open() {
 	time.Sleep(5 * time.Second)
 	gathered := func() bool {
 		c.master = c.Leader(0)
-		return c.master != "" && !slices.ContainsFunc(c.StatusOf(c.master).Replicas, func(r op.ReplicaStatus) bool { return r.Role != "leader" })
+		return c.master != "" && !slices.ContainsFunc(c.StatusOf(c.master).Replicas, func(r clusterop.ReplicaStatus) bool { return r.Role != "leader" })
 	}
 	if !suite.ComesTrue(time.Minute, gathered) {
 		c.T.Fatal("the master does not lead all groups")

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -40,6 +40,6 @@ func (o simObserver) Topology() resp.Topology {
 	return topology
 }
 
-func (o simObserver) Statuses(ctx context.Context, nodes []string) []op.NodeStatus {
+func (o simObserver) Statuses(ctx context.Context, nodes []string) []clusterop.NodeStatus {
 	return o.node.Master().Statuses(ctx, nodes)
 }

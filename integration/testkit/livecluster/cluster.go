@@ -20,6 +20,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport"
 )
@@ -198,9 +199,9 @@ func (c *Cluster) WaitReady() {
 
 // WaitCaughtUp returns the status once every node is up and all replicas of each
 // group stand at the same index.
-func (c *Cluster) WaitCaughtUp() []op.NodeStatus {
+func (c *Cluster) WaitCaughtUp() []clusterop.NodeStatus {
 	c.T.Helper()
-	var nodes []op.NodeStatus
+	var nodes []clusterop.NodeStatus
 	suite.Eventually(c.T, "all replicas catch up", func() (err error) {
 		nodes, err = c.Status()
 		if err != nil {
@@ -212,7 +213,7 @@ func (c *Cluster) WaitCaughtUp() []op.NodeStatus {
 }
 
 // CaughtUp wants a replica of the meta group on each node, and so many copies of the other groups.
-func CaughtUp(nodes []op.NodeStatus, members, copies int) error {
+func CaughtUp(nodes []clusterop.NodeStatus, members, copies int) error {
 	applied, replicas := map[uint64]uint64{}, 0
 	for _, n := range nodes {
 		if n.State != "up" {
@@ -233,7 +234,7 @@ func CaughtUp(nodes []op.NodeStatus, members, copies int) error {
 	return nil
 }
 
-func (c *Cluster) Status() ([]op.NodeStatus, error) {
+func (c *Cluster) Status() ([]clusterop.NodeStatus, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	return direct.Of(c.Client).Status(ctx)
@@ -350,9 +351,9 @@ func (c *Cluster) SetOnce(ctx context.Context, key string, value []byte) error {
 
 // WantEqualDigests fails the test unless all replicas of each group, which stand at
 // the same index, are in the same state.
-func WantEqualDigests(t *testing.T, nodes []op.NodeStatus) {
+func WantEqualDigests(t *testing.T, nodes []clusterop.NodeStatus) {
 	t.Helper()
-	first := map[uint64]op.ReplicaStatus{}
+	first := map[uint64]clusterop.ReplicaStatus{}
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
 			if r.Cold {
@@ -368,7 +369,7 @@ func WantEqualDigests(t *testing.T, nodes []op.NodeStatus) {
 }
 
 // Reached returns the index that a replica has applied, or would have if it were warm.
-func Reached(r op.ReplicaStatus) uint64 { return max(r.Applied, r.Stored) }
+func Reached(r clusterop.ReplicaStatus) uint64 { return max(r.Applied, r.Stored) }
 
 // GroupOf returns the group of a key.
 func (c *Cluster) GroupOf(key []byte) uint64 {

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterid"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
@@ -83,7 +84,7 @@ func (n *Node) Start(do shard.Do) {
 		case <-time.After(time.Millisecond):
 		}
 	}
-	limit := op.SetConfig{Name: "max-value-bytes", Value: strconv.Itoa(op.DefaultMaxValue)}
+	limit := clusterop.SetConfig{Name: "max-value-bytes", Value: strconv.Itoa(op.DefaultMaxValue)}
 	if err := n.Do(op.Request{Op: limit}).Err; err != nil {
 		n.t.Fatalf("lower max-value-bytes: %v", err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/transport"
@@ -96,7 +97,7 @@ func (c *Cluster) Advance(d time.Duration) { c.ahead.Add(d.Milliseconds()) }
 
 // Lead makes node the leader of group, if its replica can be that now.
 func (c *Cluster) Lead(group uint64, node string) {
-	c.Do(c.t.Context(), op.Request{Op: op.Transfer{Group: group, To: node}})
+	c.Do(c.t.Context(), op.Request{Op: clusterop.Transfer{Group: group, To: node}})
 }
 
 // Served returns how many requests of an operation were done, faults or not.
@@ -109,7 +110,7 @@ func (c *Cluster) Served(code op.Code) int {
 // Map returns the cluster map, with the proxies as the nodes' addresses.
 func (c *Cluster) Map() placement.Map {
 	c.t.Helper()
-	res := c.Do(c.t.Context(), op.Request{Op: op.ClusterMap{}})
+	res := c.Do(c.t.Context(), op.Request{Op: clusterop.ClusterMap{}})
 	if res.Err != nil {
 		c.t.Fatal(res.Err)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/memstore"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer/archiver"
 	"github.com/ringraft/ringraft/server/transfer/objectstore"
@@ -53,7 +53,7 @@ func RunWithArchive(t *testing.T, groups int, scenario func(*testing.T, *Archive
 }
 
 // Totals adds up the nodes' statuses.
-func (c *ArchivedCluster) Totals() (sum op.ArchiveStatus) {
+func (c *ArchivedCluster) Totals() (sum clusterop.ArchiveStatus) {
 	for id, n := range c.Nodes {
 		if n.Node == nil {
 			continue

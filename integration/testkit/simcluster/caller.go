@@ -14,6 +14,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 )
@@ -103,7 +105,7 @@ func (c *Caller) Do(o op.Op, level client.Level) (op.Result, workload.Outcome) {
 	group := c.service.cluster.GroupOf(c.service.cluster.Hash.SlotAt(o.(op.Routed), 0))
 	var res op.Result
 	var out workload.Outcome
-	switch txn, ok := o.(op.Txn); {
+	switch txn, ok := o.(txnop.Txn); {
 	case op.SpecOf(o.Code()).Class == op.ClassRead:
 		res, out = c.read(group, o, level)
 	case ok && c.spans(txn):
@@ -253,7 +255,7 @@ func (c *Caller) repeat(group uint64, req op.Request) (op.Result, workload.Outco
 }
 
 // spans reports whether a transaction's keys belong to several groups.
-func (c *Caller) spans(o op.Txn) bool {
+func (c *Caller) spans(o txnop.Txn) bool {
 	for i := range o.NumSlots() {
 		if c.service.cluster.GroupOf(c.service.cluster.Hash.SlotAt(o, i)) != c.service.cluster.GroupOf(c.service.cluster.Hash.SlotAt(o, 0)) {
 			return true
@@ -264,9 +266,9 @@ func (c *Caller) spans(o op.Txn) bool {
 
 // txn does a transaction over several groups. When its answer is lost, its id tells
 // what became of it, but not the results.
-func (c *Caller) txn(o op.Txn) (op.Result, workload.Outcome) {
+func (c *Caller) txn(o txnop.Txn) (op.Result, workload.Outcome) {
 	o.ID = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, c.random.Uint64()), c.random.Uint64())
-	group := c.service.cluster.GroupOf(testhash.Hash().Home(o))
+	group := c.service.cluster.GroupOf(txnop.Home(testhash.Hash(), o))
 	res := c.service.ask(c.node(group), op.Request{Op: o})
 	switch {
 	case res.Err == nil && c.random.IntN(10) == 0:
@@ -278,7 +280,7 @@ func (c *Caller) txn(o op.Txn) (op.Result, workload.Outcome) {
 		return res, workload.Refused
 	}
 	for end := time.Now().Add(simCallTimeout); time.Now().Before(end); c.pause() {
-		became, out := c.read(group, op.GetTxn{ID: o.ID, Home: testhash.Hash().Home(o)}, client.Linearizable)
+		became, out := c.read(group, txnop.GetTxn{ID: o.ID, Home: txnop.Home(testhash.Hash(), o)}, client.Linearizable)
 		switch {
 		case out == workload.Done && became.Number == int64(op.Committed):
 			return op.Result{}, workload.Done
@@ -327,7 +329,7 @@ func (c *Caller) repeatLast(group uint64, s *simSession) {
 func (c *Caller) compare(req op.Request, a, b op.Result) {
 	a.Index, b.Index = 0, 0
 	for _, res := range []*op.Result{&a, &b} {
-		if op.StagesOf(res) != (op.Stages{}) {
+		if clusterop.StagesOf(res) != (clusterop.Stages{}) {
 			res.Detail = nil
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -45,7 +46,7 @@ func (c *Cluster) Join(id string) {
 // SetNode changes what a node is to the cluster.
 func (c *Cluster) SetNode(id, state string) {
 	c.T.Helper()
-	if res := c.Do(op.SetNode{Node: id, State: state}, op.Local); res.Err != nil {
+	if res := c.Do(clusterop.SetNode{Node: id, State: state}, op.Local); res.Err != nil {
 		c.T.Fatalf("%s %s: %v", id, state, res.Err)
 	}
 }
@@ -131,7 +132,7 @@ func (c *Cluster) Writing() (stop func()) {
 // Split asks for a number of groups, and waits until there are as many.
 func (c *Cluster) Split(groups int) {
 	c.T.Helper()
-	if res := c.Do(op.SetGroups{Number: groups}, op.Local); res.Err != nil {
+	if res := c.Do(clusterop.SetGroups{Number: groups}, op.Local); res.Err != nil {
 		c.T.Fatalf("%d groups: %v", groups, res.Err)
 	}
 	c.Settle("divided", func(m placement.Map) bool { return len(m.Groups) == groups })
@@ -140,13 +141,13 @@ func (c *Cluster) Split(groups int) {
 // DivideAll asks for twice as many groups. Few splits succeed among faults, so call await when all is healed, while the clients still work.
 func (c *Cluster) DivideAll() (await func()) {
 	groups := 2 * len(c.ClusterMap().Groups)
-	c.Do(op.SetGroups{Number: groups}, op.Local)
+	c.Do(clusterop.SetGroups{Number: groups}, op.Local)
 	return func() {
 		c.T.Logf("%d of %d groups after the faults", len(c.ClusterMap().Groups), groups)
 		divided := func() bool {
 			m := c.ClusterMap()
 			if m.Restoring != 0 { // a forgotten one would delay the splits for minutes
-				_, _ = c.Try(op.Restore{ID: m.Restoring}, op.Local)
+				_, _ = c.Try(clusterop.Restore{ID: m.Restoring}, op.Local)
 			}
 			return len(m.Groups) >= groups
 		}
@@ -164,6 +165,6 @@ const mostGroups = 6
 func (c *Cluster) Divide(id string) {
 	m := c.ClusterMap()
 	if n := len(m.Groups); n < mostGroups && n >= m.Wanted {
-		go c.Nodes[id].Ask(op.Request{Op: op.SetGroups{Number: n + 1}}) // nodes may come and go meanwhile
+		go c.Nodes[id].Ask(op.Request{Op: clusterop.SetGroups{Number: n + 1}}) // nodes may come and go meanwhile
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -204,7 +206,7 @@ func (n *Nemesis) storm() {
 	for range 1 + n.Random.IntN(6) {
 		group := n.Service.cluster.Groups[n.Random.IntN(len(n.Service.cluster.Groups))].ID
 		at, to := n.Any(), n.Any()
-		n.Storms.Go(func() { n.Service.ask(at, op.Request{Op: op.Transfer{Group: group, To: to}}) })
+		n.Storms.Go(func() { n.Service.ask(at, op.Request{Op: clusterop.Transfer{Group: group, To: to}}) })
 	}
 }
 
@@ -227,7 +229,7 @@ func (n *Nemesis) deafTransfer() {
 		return n.works(what)
 	}
 	n.cluster.Nodes[to].Fault.Store(&deafens)
-	n.Storms.Go(func() { n.Service.ask(leader, op.Request{Op: op.Transfer{Group: group, To: to}}) })
+	n.Storms.Go(func() { n.Service.ask(leader, op.Request{Op: clusterop.Transfer{Group: group, To: to}}) })
 	time.Sleep(2 * time.Second)
 }
 
@@ -340,17 +342,17 @@ func (n *Nemesis) Recover(t *testing.T) {
 // restoreInVain begins a restore and lets groups stop serving. Then it gives that up, or forgets it. No record changes, and it does not wait.
 func (c *Cluster) restoreInVain(forgets bool) {
 	go func() {
-		begun, err := c.Try(op.Restore{}, op.Local)
+		begun, err := c.Try(clusterop.Restore{}, op.Local)
 		if err != nil || begun.Err != nil {
 			return
 		}
 		id := uint64(begun.Number)
 		for slot := uint16(0); slot < op.Slots; slot += op.Slots / 8 {
-			_, _ = c.Try(op.Refill{Restore: id, Adopt: op.Adopt{OnSlot: slot}}, op.Local)
+			_, _ = c.Try(groupop.Refill{Restore: id, Adopt: groupop.Adopt{OnSlot: slot}}, op.Local)
 			c.Suspend(id, slot)
 		}
 		if !forgets {
-			_, _ = c.Try(op.Restore{ID: id}, op.Local)
+			_, _ = c.Try(clusterop.Restore{ID: id}, op.Local)
 		}
 	}()
 }
@@ -361,7 +363,7 @@ func (c *Cluster) Suspend(restore uint64, slot uint16) {
 	defer cancel()
 	for _, m := range c.Init {
 		if inside := c.Nodes[m.ID].Inside.Load(); inside != nil {
-			inside.DoPart(ctx, op.Suspend{Restore: restore, OnSlot: slot}, nil)
+			inside.DoPart(ctx, groupop.Suspend{Restore: restore, OnSlot: slot}, nil)
 			return
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/integration/testkit/suite"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/storage"
 )
@@ -42,7 +42,7 @@ func (c *Cluster) isWhole() bool {
 	if len(m.Lost()) > 0 || Changing(m) {
 		return false
 	}
-	unfit := func(r op.ReplicaStatus) bool {
+	unfit := func(r clusterop.ReplicaStatus) bool {
 		lacksVoters := r.Group == 0 && r.Role == "leader" && r.Voters < placement.VotersOf(len(m.Nodes))
 		return lacksVoters || !slices.Contains([]string{"leader", "follower", "reader"}, r.Role)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 const (
@@ -82,7 +83,7 @@ func (w *cachedValues) Step(a Caller, who int, random *rand.Rand) {
 
 func (w *cachedValues) write(a Caller, tags []*cachedTag) {
 	g := w.nextGeneration()
-	var o op.Txn
+	var o txnop.Txn
 	for _, t := range tags {
 		for i := range cachedKeys {
 			o.Then = append(o.Then, op.Set{Key: t.key(i), Value: g.value(i)})

@@ -10,6 +10,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // past is the operations of a history, one after the other unless moved.
@@ -82,7 +83,7 @@ func TestCheckerTellsRightHistoriesFromWrongOnes(t *testing.T) {
 func TestCheckerSeesHalvesOfTransactions(t *testing.T) {
 	t.Parallel()
 	keys := [tableKeys]string{"a", "b", "c"}
-	both := op.Txn{Then: []op.Op{op.Set{Key: []byte("a"), Value: []byte("1")}, op.Set{Key: []byte("b"), Value: []byte("2")}}}
+	both := txnop.Txn{Then: []op.Op{op.Set{Key: []byte("a"), Value: []byte("1")}, op.Set{Key: []byte("b"), Value: []byte("2")}}}
 	read := op.MGet{Keys: [][]byte{[]byte("a"), []byte("b")}}
 	a := op.Item{Key: []byte("a"), Found: true, Value: []byte("1"), Version: 1}
 	b := op.Item{Key: []byte("b"), Found: true, Value: []byte("2"), Version: 2}

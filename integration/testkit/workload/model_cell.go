@@ -7,6 +7,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // cell is what a model knows of one key. A write of unknown outcome gives it a version
@@ -77,7 +78,7 @@ func eachShown(o op.Op, res answer, note func(key []byte, version uint64, value 
 				}
 			}
 		}
-	case op.Txn:
+	case txnop.Txn:
 		for i, r := range res.Results {
 			if err := eachShown(branchOf(o, res.Unmet)[i], &told{Result: r}, note); err != nil {
 				return err
@@ -234,7 +235,7 @@ func DescribeOp(o op.Op) string {
 		return fmt.Sprintf("delete %s%s", o.Key, describeCond(o.Cond))
 	case op.Add:
 		return fmt.Sprintf("add %s %+d clamp=%v", o.Key, o.Delta, o.Clamp)
-	case op.Txn:
+	case txnop.Txn:
 		text := "if"
 		for _, c := range o.Compares {
 			text += fmt.Sprintf(" %s%s", c.Key, describeCond(c.Cond))

@@ -6,6 +6,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // tableKeys is how many keys the object of multi-key operations has.
@@ -51,7 +52,7 @@ func (m table) step(s cells, o op.Op, res answer) (cells, bool) {
 			ops = append(ops, op.Delete{Key: key, Cond: o.Cond})
 		}
 		return m.all(s, ops, resultsOf(res))
-	case op.Txn:
+	case txnop.Txn:
 		return m.txn(s, o, res)
 	}
 	return m.all(s, []op.Op{o}, []answer{res})
@@ -71,7 +72,7 @@ func resultsOf(res answer) (each []answer) {
 	return each
 }
 
-func (m table) txn(s cells, o op.Txn, res answer) (cells, bool) {
+func (m table) txn(s cells, o txnop.Txn, res answer) (cells, bool) {
 	unmet := false
 	for _, c := range o.Compares {
 		unmet = unmet || !s[m.at(c.Key)].meets(c.Key, c.Cond, m.seen)
@@ -93,7 +94,7 @@ func (m table) txn(s cells, o op.Txn, res answer) (cells, bool) {
 }
 
 // branchOf returns the operations that a transaction runs.
-func branchOf(o op.Txn, unmet bool) []op.Op {
+func branchOf(o txnop.Txn, unmet bool) []op.Op {
 	if unmet {
 		return o.Else
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // registers are keys that are read, written, compared and set, and deleted: what
@@ -212,7 +213,7 @@ func (t *tableau) look(o op.Op, res op.Result, out Outcome) {
 	switch o := o.(type) {
 	case op.Get:
 		t.note(o, res, out)
-	case op.Txn:
+	case txnop.Txn:
 		for i, r := range res.Results {
 			t.note(branchOf(o, res.Unmet)[i], r, out)
 		}
@@ -231,8 +232,8 @@ func (t *tableau) note(o op.Op, res op.Result, out Outcome) {
 }
 
 // txn compares some keys, and writes, deletes or reads some others.
-func (w *transactions) txn(t *tableau, random *rand.Rand) op.Txn {
-	var o op.Txn
+func (w *transactions) txn(t *tableau, random *rand.Rand) txnop.Txn {
+	var o txnop.Txn
 	for i := range t.keys {
 		if random.IntN(2) == 0 {
 			continue
@@ -268,7 +269,7 @@ func (t *tableau) key(i int) []byte { return []byte(t.keys[i]) }
 // readAll is a read of all keys at one moment.
 func (t *tableau) readAll() op.Op {
 	var all op.MGet
-	var each op.Txn
+	var each txnop.Txn
 	for i := range t.keys {
 		all.Keys, each.Then = append(all.Keys, t.key(i)), append(each.Then, op.Get{Key: t.key(i)})
 	}

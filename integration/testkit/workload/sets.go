@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // sets are elements that several clients want to add. Each is added once: what was
@@ -172,7 +173,7 @@ func newTransfers(tags ...string) *transfers {
 
 // open gives the accounts their money, once, whoever does it and how often.
 func (w *transfers) open(a Caller) {
-	var o op.Txn
+	var o txnop.Txn
 	for _, key := range w.accounts {
 		o.Compares = append(o.Compares, op.Compare{Key: key, Cond: op.Cond{Kind: op.CondAbsent}})
 		o.Then = append(o.Then, op.Set{Key: key, Value: fmt.Append(nil, money)})
@@ -185,7 +186,7 @@ func (w *transfers) read(a Caller, level client.Level) (op.Result, Outcome) {
 	if !w.spanning {
 		return a.Do(op.MGet{Keys: w.accounts}, level)
 	}
-	var o op.Txn
+	var o txnop.Txn
 	for _, key := range w.accounts {
 		o.Then = append(o.Then, op.Get{Key: key})
 	}
@@ -220,10 +221,10 @@ func (w *transfers) Step(a Caller, who int, random *rand.Rand) {
 }
 
 // transfer moves money, either as it was read or to and from whatever stands there.
-func transfer(from, to op.Item, amount int64, asRead bool) op.Txn {
+func transfer(from, to op.Item, amount int64, asRead bool) txnop.Txn {
 	if !asRead {
 		least := int64(0)
-		return op.Txn{Then: []op.Op{
+		return txnop.Txn{Then: []op.Op{
 			op.Add{Key: from.Key, Delta: -amount, Min: &least}, op.Add{Key: to.Key, Delta: amount},
 		}}
 	}
@@ -234,7 +235,7 @@ func transfer(from, to op.Item, amount int64, asRead bool) op.Txn {
 	if left < 0 {
 		left, amount = balance(from), 0
 	}
-	return op.Txn{Compares: []op.Compare{version(from), version(to)}, Then: []op.Op{
+	return txnop.Txn{Compares: []op.Compare{version(from), version(to)}, Then: []op.Op{
 		op.Set{Key: from.Key, Value: strconv.AppendInt(nil, left, 10)},
 		op.Set{Key: to.Key, Value: strconv.AppendInt(nil, balance(to)+amount, 10)},
 	}}
@@ -308,7 +309,7 @@ func (w *doctors) Step(a Caller, who int, random *rand.Rand) {
 		return
 	}
 	absent := op.Cond{Kind: op.CondAbsent}
-	a.Do(op.Txn{
+	a.Do(txnop.Txn{
 		Compares: []op.Compare{{Key: pair[0], Cond: absent}, {Key: pair[1], Cond: absent}},
 		Then:     []op.Op{op.Set{Key: pair[mine], Value: []byte("off")}},
 	}, client.Local)

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/memory/claim"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 const (
@@ -17,11 +18,11 @@ const (
 )
 
 // HasManyKeys reports whether a transaction needs a reservation even if it is short.
-func HasManyKeys(txn op.Txn) bool { return txn.NumSlots() > fewKeys }
+func HasManyKeys(txn txnop.Txn) bool { return txn.NumSlots() > fewKeys }
 
 // Reserve waits for the memory of a transaction, and returns how many bytes the caller must hold until its outcome. A long one is also in
 // memory as a whole and in pieces. The pieces count among the records, so the caller must return the rest of the reservation.
-func Reserve(account *budget.Account, txn op.Txn, long bool, describe func() claim.Claim) (held int, err error) {
+func Reserve(account *budget.Account, txn txnop.Txn, long bool, describe func() claim.Claim) (held int, err error) {
 	size := txn.Size()
 	held = keyCost * txn.NumSlots()
 	pieces := 0
@@ -36,7 +37,7 @@ func Reserve(account *budget.Account, txn op.Txn, long bool, describe func() cla
 	return held, account.AwaitEvicting(held+pieces, evictable, describe)
 }
 
-func onlyDeletes(txn op.Txn) bool {
+func onlyDeletes(txn txnop.Txn) bool {
 	for _, o := range txn.Then {
 		if o.Code() != op.CodeDelete {
 			return false

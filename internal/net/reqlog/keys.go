@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
@@ -124,16 +124,16 @@ func (k *keys) noteBurningLocked() {
 }
 
 // HotKeys returns what the node's clients have read and written most in the last second, and the keys of its last slow requests.
-func (l *Log) HotKeys() op.NodeHotKeys {
+func (l *Log) HotKeys() clusterop.NodeHotKeys {
 	slow := l.slowKeys()
 	k := l.keys
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	run := float64(k.turnLocked()) / float64(window)
-	found := map[string]*op.HotKey{}
-	hotKey := func(key string) *op.HotKey {
+	found := map[string]*clusterop.HotKey{}
+	hotKey := func(key string) *clusterop.HotKey {
 		if found[key] == nil {
-			found[key] = &op.HotKey{Key: []byte(key)}
+			found[key] = &clusterop.HotKey{Key: []byte(key)}
 		}
 		return found[key]
 	}
@@ -142,14 +142,14 @@ func (l *Log) HotKeys() op.NodeHotKeys {
 	for _, key := range k.pinned {
 		hotKey(string(key)).Pinned = true
 	}
-	var hot []op.HotKey
+	var hot []clusterop.HotKey
 	for _, x := range found {
 		hot = append(hot, *x)
 	}
-	slices.SortFunc(hot, func(a, b op.HotKey) int {
+	slices.SortFunc(hot, func(a, b clusterop.HotKey) int {
 		return cmp.Or(cmp.Compare(b.Reads+b.Writes, a.Reads+a.Writes), slices.Compare(a.Key, b.Key))
 	})
-	return op.NodeHotKeys{Reads: reads, Writes: writes, Keys: hot[:min(len(hot), mostHot)], Slow: slow}
+	return clusterop.NodeHotKeys{Reads: reads, Writes: writes, Keys: hot[:min(len(hot), mostHot)], Slow: slow}
 }
 
 // rates tells of each hot key how many requests it got per second, and returns how many there were for all. The running window has lasted for a

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // load lets some connections send requests for a time. next returns the key of a request. All send in turns, as often per second as perSecond says.
@@ -37,7 +37,7 @@ func connections(l *Log, n int) (all []*Samples) {
 	return all
 }
 
-func rateOf(hot op.NodeHotKeys, key string) (reads, writes float64) {
+func rateOf(hot clusterop.NodeHotKeys, key string) (reads, writes float64) {
 	for _, k := range hot.Keys {
 		if string(k.Key) == key {
 			return k.Reads, k.Writes

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 const (
@@ -36,9 +37,9 @@ func FirstKeys(all ...[]byte) (kept Keys) {
 	return kept
 }
 
-func (l *Log) slowKeys() (all []op.SlowKeys) {
+func (l *Log) slowKeys() (all []clusterop.SlowKeys) {
 	for _, r := range l.Last(Reported) {
-		all = append(all, op.SlowKeys{ID: r.ID, Keys: r.Keys.first, More: r.Keys.more})
+		all = append(all, clusterop.SlowKeys{ID: r.ID, Keys: r.Keys.first, More: r.Keys.more})
 	}
 	return all
 }

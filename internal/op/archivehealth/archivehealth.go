@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // These are the losses that docs/backup.md allows.
@@ -37,14 +37,14 @@ type Summary struct {
 
 // Age returns the age of the newest restore point that a node knows, or else the time since it began to archive. The node must have
 // an archive.
-func Age(node op.NodeStatus) time.Duration {
+func Age(node clusterop.NodeStatus) time.Duration {
 	since := cmp.Or(node.Archive.Newest, node.Archive.Started)
 	return time.Duration(max(cmp.Or(node.Clock.Wall, node.Time)-since, 0)) * time.Millisecond
 }
 
 // Summarize returns nil if no node reports an archive. It ignores nodes that are down.
-func Summarize(nodes []op.NodeStatus) *Summary {
-	var archiving []op.NodeStatus
+func Summarize(nodes []clusterop.NodeStatus) *Summary {
+	var archiving []clusterop.NodeStatus
 	var others []string
 	for _, node := range nodes {
 		switch {
@@ -58,7 +58,7 @@ func Summarize(nodes []op.NodeStatus) *Summary {
 		return nil
 	}
 	// A node that has just started has a low age, but must not hide an old restore point.
-	best := slices.MaxFunc(archiving, func(a, b op.NodeStatus) int {
+	best := slices.MaxFunc(archiving, func(a, b clusterop.NodeStatus) int {
 		return cmp.Or(cmp.Compare(a.Archive.Newest, b.Archive.Newest), cmp.Compare(Age(a), Age(b)))
 	})
 	s := &Summary{Location: best.Archive.Location, Newest: best.Archive.Newest, AgeMillis: Age(best).Milliseconds(), Warnings: []string{}}
@@ -98,16 +98,16 @@ func (s *Summary) warn(format string, args ...any) {
 	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
 }
 
-func (s *Summary) checkUploads(nodes []op.NodeStatus) {
-	byProblem := namesBy(nodes, func(a *op.ArchiveStatus) string { return a.Problem })
+func (s *Summary) checkUploads(nodes []clusterop.NodeStatus) {
+	byProblem := namesBy(nodes, func(a *clusterop.ArchiveStatus) string { return a.Problem })
 	delete(byProblem, "")
 	for _, problem := range slices.Sorted(maps.Keys(byProblem)) {
 		s.warn("uploads to the archive fail on %s: %s", strings.Join(byProblem[problem], ", "), problem)
 	}
 }
 
-func (s *Summary) checkLocations(nodes []op.NodeStatus) {
-	byLocation := namesBy(nodes, func(a *op.ArchiveStatus) string { return a.Location })
+func (s *Summary) checkLocations(nodes []clusterop.NodeStatus) {
+	byLocation := namesBy(nodes, func(a *clusterop.ArchiveStatus) string { return a.Location })
 	if len(byLocation) == 1 {
 		s.checkSharing(nodes)
 		return
@@ -119,7 +119,7 @@ func (s *Summary) checkLocations(nodes []op.NodeStatus) {
 	s.warn("the nodes have different archives (%s): %s", strings.Join(uses, "; "), locationAdvice)
 }
 
-func (s *Summary) checkSharing(nodes []op.NodeStatus) {
+func (s *Summary) checkSharing(nodes []clusterop.NodeStatus) {
 	var apart []string
 	for _, node := range nodes {
 		if node.Archive.Unshared {
@@ -131,8 +131,8 @@ func (s *Summary) checkSharing(nodes []op.NodeStatus) {
 	}
 }
 
-func (s *Summary) checkGaps(nodes []op.NodeStatus) {
-	newest := slices.MaxFunc(nodes, func(a, b op.NodeStatus) int { return cmp.Compare(a.Archive.LastGap, b.Archive.LastGap) })
+func (s *Summary) checkGaps(nodes []clusterop.NodeStatus) {
+	newest := slices.MaxFunc(nodes, func(a, b clusterop.NodeStatus) int { return cmp.Compare(a.Archive.LastGap, b.Archive.LastGap) })
 	end := time.UnixMilli(newest.Archive.LastGap)
 	if newest.Archive.LastGap != 0 && time.UnixMilli(cmp.Or(newest.Clock.Wall, newest.Time)).Sub(end) < gapLife {
 		s.warn("the archive has a gap before %s: ringraft archive status shows which times can be restored", end.UTC().Format(time.RFC3339))
@@ -140,7 +140,7 @@ func (s *Summary) checkGaps(nodes []op.NodeStatus) {
 }
 
 // namesBy groups the names of nodes by a field of their status.
-func namesBy(nodes []op.NodeStatus, field func(*op.ArchiveStatus) string) map[string][]string {
+func namesBy(nodes []clusterop.NodeStatus, field func(*clusterop.ArchiveStatus) string) map[string][]string {
 	names := map[string][]string{}
 	for _, node := range nodes {
 		value := field(node.Archive)

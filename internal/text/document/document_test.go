@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // TestAnyBytesGoThroughJSON, as keys and as values.
@@ -44,7 +45,7 @@ func TestTransaction(t *testing.T) {
 	}
 	got, err := doc.Txn()
 	least := int64(0)
-	want := op.Txn{
+	want := txnop.Txn{
 		Compares: []op.Compare{
 			{Key: []byte("a"), Cond: op.Cond{Kind: op.CondAbsent, Show: true}}, {Key: []byte("\xff"), Cond: op.Cond{Kind: op.CondVersion, Version: 7}},
 			{Key: []byte("c"), Cond: op.Cond{Kind: op.CondValue, Value: []byte{}}}, {Key: []byte("d"), Cond: op.Cond{Kind: op.CondPresent}},

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // HotKeys are the keys that clients read and write most, over all nodes.
@@ -36,7 +36,7 @@ type HotKey struct {
 }
 
 // NewHotKeys puts together what the nodes tell.
-func NewHotKeys(nodes []op.NodeHotKeys) HotKeys {
+func NewHotKeys(nodes []clusterop.NodeHotKeys) HotKeys {
 	doc := HotKeys{Nodes: []NodeLoad{}, Keys: []HotKey{}}
 	at := map[string]int{} // in doc.Keys
 	for _, n := range nodes {

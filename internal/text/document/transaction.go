@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // Transaction is a transaction as JSON.
@@ -84,7 +86,7 @@ type Expire struct {
 }
 
 // Txn returns the transaction. Errors name the wrong part.
-func (d Transaction) Txn() (txn op.Txn, err *op.Error) {
+func (d Transaction) Txn() (txn txnop.Txn, err *op.Error) {
 	for i, c := range d.If {
 		compare, err := c.compare()
 		if err != nil {
@@ -239,8 +241,8 @@ func (d Add) Op(key []byte) (o op.Add, err *op.Error) {
 	return o, err
 }
 
-func (d NamedEvent) op(key []byte) (o op.Emit, err *op.Error) {
-	o = op.Emit{Key: key, Outbox: []byte(d.Outbox), Keep: op.DefaultKeep}
+func (d NamedEvent) op(key []byte) (o outboxop.Emit, err *op.Error) {
+	o = outboxop.Emit{Key: key, Outbox: []byte(d.Outbox), Keep: outboxop.DefaultKeep}
 	if o.Body, err = d.ValueBytes(); err != nil || d.Keep == nil {
 		return o, err
 	}
@@ -248,13 +250,13 @@ func (d NamedEvent) op(key []byte) (o op.Emit, err *op.Error) {
 	if err != nil {
 		err.Field = "keep"
 	}
-	o.Keep = op.ExpireAfter(keep)
+	o.Keep = outboxop.ExpireAfter(keep)
 	return o, err
 }
 
 // KeyOf returns the key that an operation of a document names.
 func KeyOf(o op.Op) []byte {
-	if e, ok := o.(op.Emit); ok {
+	if e, ok := o.(outboxop.Emit); ok {
 		return e.Key
 	}
 	return op.XXHash.Keys(o)[0]
@@ -273,7 +275,7 @@ func (d Expire) op(key []byte) (op.Op, *op.Error) {
 
 // Shows returns a function that reports whether the next compare of a key asks for the value. Call it for each
 // item of the result, in order. A key can have several compares, and the result can lack the keys of other groups.
-func Shows(txn op.Txn) func(key string) bool {
+func Shows(txn txnop.Txn) func(key string) bool {
 	left := slices.Clone(txn.Compares)
 	return func(key string) bool {
 		for i, compare := range left {

@@ -9,6 +9,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
@@ -134,7 +136,7 @@ func (s *Waits) Passed(hash uint64, old, next []byte) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if op.NewHolders(old, next, func(token uint64) { takeFrom(s, s.byKey, waited{hash, token}) }) {
+	if lockop.NewHolders(old, next, func(token uint64) { takeFrom(s, s.byKey, waited{hash, token}) }) {
 		takeFrom(s, s.byKey, waited{hash: hash})
 	}
 }
@@ -146,7 +148,7 @@ func (s *Waits) Emitted(key []byte) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	takeFrom(s, s.byKey, waitedOf(op.Change{Key: op.OutboxOf(key)}))
+	takeFrom(s, s.byKey, waitedOf(op.Change{Key: outboxop.OutboxOf(key)}))
 }
 
 // ChangedAll notes that anything may have changed.

@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 )
 
@@ -84,7 +86,7 @@ func Fill(t testing.TB, f *raftfsm.FSM, n, size int) {
 }
 
 // Draft stores a value in parts, and returns the transaction that gives it to key.
-func Draft(t *testing.T, f *raftfsm.FSM, now int64, key string, value []byte) op.Txn {
+func Draft(t *testing.T, f *raftfsm.FSM, now int64, key string, value []byte) txnop.Txn {
 	t.Helper()
 	o := op.DraftString{OnSlot: op.XXHash.SlotOf([]byte(key)), Length: int64(len(value))}
 	for part := range slices.Chunk(value, 3*StringPage) {
@@ -97,7 +99,7 @@ func Draft(t *testing.T, f *raftfsm.FSM, now int64, key string, value []byte) op
 		o.Base = res.Version
 		o.At += int64(len(part))
 	}
-	return op.Txn{
+	return txnop.Txn{
 		Compares: []op.Compare{{Key: op.DraftKey(o.OnSlot, o.ID), Cond: op.Cond{Kind: op.CondVersion, Version: o.Base}}},
 		Then:     []op.Op{op.CommitString{Key: []byte(key), ID: o.ID}},
 	}
@@ -106,7 +108,7 @@ func Draft(t *testing.T, f *raftfsm.FSM, now int64, key string, value []byte) op
 func SweepAll(t Failer, f *raftfsm.FSM) {
 	t.Helper()
 	for f.SweepDue(0) {
-		if Do(t, f, 0, op.Sweep{Limit: 512})[0].Number == 0 {
+		if Do(t, f, 0, groupop.Sweep{Limit: 512})[0].Number == 0 {
 			t.Fatalf("a sweep is due, and does nothing")
 		}
 	}

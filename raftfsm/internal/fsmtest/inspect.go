@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/recency"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/lru"
@@ -165,8 +166,8 @@ func Scanned(f *raftfsm.FSM) (keys []string) {
 // Unread returns the events that a group has not handled, and how many are missing before the first one.
 func Unread(t testing.TB, f *raftfsm.FSM, clock int64, group string) (bodies []string, missed uint64) {
 	t.Helper()
-	res, _ := f.ReadInto(nil, op.ReadEvents{Outbox: Orders, Group: []byte(group), Last: op.Slots - 1, Limit: op.MaxKeys}, clock, nil)
-	parts, err := op.DecodeEventParts(res.Detail)
+	res, _ := f.ReadInto(nil, outboxop.ReadEvents{Outbox: Orders, Group: []byte(group), Last: op.Slots - 1, Limit: op.MaxKeys}, clock, nil)
+	parts, err := outboxop.DecodeEventParts(res.Detail)
 	if err != nil || res.Err != nil {
 		t.Fatal(err, res.Err)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -43,7 +44,7 @@ func WithCompact(compact bool) op.GroupSettings {
 
 func Configured(t Failer, maxBytes int64, corrected bool) *raftfsm.FSM {
 	f := NewFSM()
-	Do(t, f, 1, op.Configure{Settings: op.GroupSettings{MaxBytes: maxBytes, Corrected: corrected}})
+	Do(t, f, 1, groupop.Configure{Settings: op.GroupSettings{MaxBytes: maxBytes, Corrected: corrected}})
 	return f
 }
 
@@ -86,6 +87,6 @@ func (w *twins) Do(t Failer, time int64, ops ...op.Write) []op.Result {
 	return results
 }
 
-func WithRules(limit int64, policy rule.Policy, rules ...rule.Rule) op.Configure {
-	return op.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit, Eviction: op.Eviction(policy), Rules: op.NewGroupRules(rules, op.Slots)})}
+func WithRules(limit int64, policy rule.Policy, rules ...rule.Rule) groupop.Configure {
+	return groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit, Eviction: op.Eviction(policy), Rules: op.NewGroupRules(rules, op.Slots)})}
 }

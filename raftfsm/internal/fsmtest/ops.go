@@ -10,6 +10,10 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/cachevalue"
 	"github.com/ringraft/ringraft/internal/data/compressed"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 )
@@ -20,9 +24,9 @@ func Set(key, value string) op.Set { return op.Set{Key: []byte(key), Value: []by
 func Cost(key, value string) int64 { return lru.Cost(len(key), len(value)) }
 
 // Refill puts a record with version 7 into the records that a restore is bringing.
-func Refill(restore uint64, key, value string) op.Refill {
+func Refill(restore uint64, key, value string) groupop.Refill {
 	r := op.Adopted{Key: []byte(key), Record: op.Record{Value: []byte(value), Version: 7}}
-	return op.Refill{Restore: restore, Adopt: op.Adopt{OnSlot: op.XXHash.SlotOf(r.Key), Records: []op.Adopted{r}}}
+	return groupop.Refill{Restore: restore, Adopt: groupop.Adopt{OnSlot: op.XXHash.SlotOf(r.Key), Records: []op.Adopted{r}}}
 }
 
 // TestDictionaries are two for database 0, and one for database 1. The i-th is that of the i-th model.
@@ -39,7 +43,7 @@ var testEncoders = compressed.NewEncoders(8)
 // CompressWith returns a write as a leader with a dictionary logs it. d may be nil.
 func CompressWith(d *compressed.Dictionary, o op.Write) op.Write {
 	compress := op.Compressor(func(_, value []byte) []byte { return testEncoders.Append(nil, value, d) })
-	result, changed := compress.Write(o)
+	result, changed := opcodec.Write(compress, o)
 	if !changed {
 		return o
 	}
@@ -47,7 +51,7 @@ func CompressWith(d *compressed.Dictionary, o op.Write) op.Write {
 }
 
 func StoreDictionary(d *compressed.Dictionary) op.Write {
-	return op.StoreDictionary{Dictionary: d.Encoded()}
+	return groupop.StoreDictionary{Dictionary: d.Encoded()}
 }
 
 func CompressedSet(d *compressed.Dictionary, key string, length int) op.Write {
@@ -62,8 +66,8 @@ func FlushOf(databases uint16, limit int) op.Flush {
 
 func KeyOf(w op.Write) []byte { return w.(op.Keyful).KeyAt(op.XXHash, 0) }
 
-func OnceOf(txn op.Txn) op.Once {
-	return op.Once{Key: op.AttachedKey(0, op.AnswerKind, []byte("once")), Mark: bytes.Repeat([]byte{7}, op.MarkSize), TTL: 1000, Txn: txn}
+func OnceOf(txn txnop.Txn) txnop.Once {
+	return txnop.Once{Key: op.AttachedKey(0, op.AnswerKind, []byte("once")), Mark: bytes.Repeat([]byte{7}, txnop.MarkSize), TTL: 1000, Txn: txn}
 }
 
 var LockName = []byte("lock")
@@ -74,8 +78,8 @@ func Incr(key string) op.Add { return op.Add{Key: []byte(key), Delta: 1} }
 
 var Orders = []byte("orders")
 
-func Emit(key string, body []byte, keep int64) op.Emit {
-	return op.Emit{Key: []byte(key), Outbox: Orders, Body: body, Keep: keep}
+func Emit(key string, body []byte, keep int64) outboxop.Emit {
+	return outboxop.Emit{Key: []byte(key), Outbox: Orders, Body: body, Keep: keep}
 }
 
 // StringPage is how many bytes of a string a page covers.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/raftfsm/internal/frame"
 	"github.com/ringraft/ringraft/raftfsm/internal/snapfile"
@@ -116,7 +117,7 @@ func SmallSnapshot(t Failer) []byte {
 	} {
 		Run(t, f, 2000, c)
 	}
-	Do(t, f, 1000+op.MinSessionTTL, op.Sweep{Limit: 9})
+	Do(t, f, 1000+op.MinSessionTTL, groupop.Sweep{Limit: 9})
 	return Persist(t, TakeSnapshot(t, f))
 }
 

@@ -2,6 +2,7 @@ package keycount
 
 import (
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm/internal/flushmark"
@@ -80,7 +81,7 @@ func (c *Counts) EndFlush() {
 func (c *Counts) Databases() int { return len(c.stored.byNumber) }
 
 // Of counts the keys of a database, or of AnyDatabase, outside some slots. nil omits none.
-func (c *Counts) Of(db int, omitted *ownership.Set) op.KeyCount {
+func (c *Counts) Of(db int, omitted *ownership.Set) clusterop.KeyCount {
 	return minus(c.stored.of(db).outside(omitted), c.flushed.of(db).outside(omitted))
 }
 
@@ -88,7 +89,7 @@ func (c *Counts) Of(db int, omitted *ownership.Set) op.KeyCount {
 func (c *Counts) Total() int64 { return c.Of(AnyDatabase, nil).Keys }
 
 // InSlot is Of for one slot.
-func (c *Counts) InSlot(db int, slot uint16) op.KeyCount {
+func (c *Counts) InSlot(db int, slot uint16) clusterop.KeyCount {
 	return minus(c.stored.of(db).inSlot(slot), c.flushed.of(db).inSlot(slot))
 }
 

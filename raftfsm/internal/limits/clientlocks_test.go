@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
@@ -16,8 +17,8 @@ func forms(o op.Write, attempt int) [][]op.Write {
 	a := AttemptOf(1, uint64(attempt+1))
 	return [][]op.Write{
 		{o},
-		{op.Txn{Then: []op.Op{o}}},
-		{op.Prepare{Attempt: a, Ops: []op.Op{o}}, op.Finish{Attempt: a, Commit: true, Forget: true}},
+		{txnop.Txn{Then: []op.Op{o}}},
+		{txnop.Prepare{Attempt: a, Ops: []op.Op{o}}, txnop.Finish{Attempt: a, Commit: true, Forget: true}},
 	}
 }
 

@@ -173,10 +173,10 @@ func (ev *Evictor) evictoverdue(first *int) bool {
 	return ev.evictNext()
 }
 
-// evictSteps is how many records one op.Evict removes at most.
+// evictSteps is how many records one groupop.Evict removes at most.
 const evictSteps = 4096
 
-// EvictDownTo is for op.Evict and op.EvictOwn. It leaves the events of outboxes.
+// EvictDownTo is for groupop.Evict and groupop.EvictOwn. It leaves the events of outboxes.
 func (ev *Evictor) EvictDownTo(keep int64, spareLong bool, owner []byte) (done bool) {
 	partition := eviction.AnyPartition
 	if len(owner) > 0 {

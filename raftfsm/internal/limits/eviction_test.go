@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -26,7 +27,7 @@ func TestWhatIsReadOnceDisplacesNothingElse(t *testing.T) {
 				ApplyEntry(t, f, EntryOf(1, touches, o))
 			}
 		}
-		entry(nil, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit, Epoch: 1, Eviction: test.policy})})
+		entry(nil, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit, Epoch: 1, Eviction: test.policy})})
 		var used [][]byte
 		for i := range 2 * popular {
 			key := fmt.Sprintf("popular%d", i)
@@ -53,7 +54,7 @@ func TestWhatIsReadOnceDisplacesNothingElse(t *testing.T) {
 		if got, want := follower.State().Digest(), f.State().Digest(); got != want {
 			t.Errorf("policy %d: the restored replica has digest %016x, want %016x", test.policy, got, want)
 		}
-		entry(nil, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit, Epoch: 2})})
+		entry(nil, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit, Epoch: 2})})
 		for i := range 1000 {
 			entry(nil, Set(fmt.Sprintf("later%d", i), value))
 		}
@@ -76,7 +77,7 @@ func TestAKeyThatComesBackSoonStays(t *testing.T) {
 			store(fmt.Sprint("once", next))
 		}
 	}
-	ApplyEntry(t, f, EntryOf(1, nil, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit, Epoch: 1, Eviction: op.EvictS3FIFO})}))
+	ApplyEntry(t, f, EntryOf(1, nil, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit, Epoch: 1, Eviction: op.EvictS3FIFO})}))
 	store("late")
 	crawl(3 * records)
 	store("soon")

@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
 )
 
-// evictSteps is how many records one op.Evict removes.
+// evictSteps is how many records one groupop.Evict removes.
 const evictSteps = 4096
 
 func TestEvictFreesTheOldestKeysThatThePolicyAllows(t *testing.T) {
@@ -24,7 +25,7 @@ func TestEvictFreesTheOldestKeysThatThePolicyAllows(t *testing.T) {
 			Do(t, f, 1, Kilo("k", i))
 		}
 		keep += f.Use().Committed
-		o := op.Evict{Keep: keep}
+		o := groupop.Evict{Keep: keep}
 		results := Do(t, f, 2, o, o, o)
 		if results[0].Unmet != (policy == rule.StringsLRU) || results[1].Unmet {
 			t.Errorf("%v: %+v; want only the first step to stop early, if it evicts", policy, results)
@@ -43,11 +44,11 @@ func TestEvictCanSpareLongValues(t *testing.T) {
 	Do(t, f, 1, Kilo("k", 1), Kilo("k", 2))
 	replica := Restored(t, Persist(t, TakeSnapshot(t, f)))
 	for _, f := range []*raftfsm.FSM{f, replica} {
-		Do(t, f, 2, op.Evict{SpareLong: true})
+		Do(t, f, 2, groupop.Evict{SpareLong: true})
 		if s := f.Stats(); s.Keys != 1 || s.Bytes < op.MaxValueLimit {
 			t.Errorf("%d keys with %d bytes are left, want the long one", s.Keys, s.Bytes)
 		}
-		Do(t, f, 2, op.Evict{})
+		Do(t, f, 2, groupop.Evict{})
 		if use := f.Use(); use.Committed != 0 {
 			t.Errorf("left without sparing: %+v", use)
 		}
@@ -61,7 +62,7 @@ func TestEvictOwnLeavesOtherRulesAndItsOwner(t *testing.T) {
 	for _, key := range keys {
 		Do(t, f, 1, Set(key, "v"))
 	}
-	Do(t, f, 2, op.EvictOwn{Owner: []byte("blog:owner")})
+	Do(t, f, 2, groupop.EvictOwn{Owner: []byte("blog:owner")})
 	for i, key := range keys {
 		found := Do(t, f, 2, Set(key, "v"))[0].Found
 		if want := i < 3; found != want {

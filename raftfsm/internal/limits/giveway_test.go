@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -75,7 +76,7 @@ func TestAnswersOfOneClientLeaveRoomForOthers(t *testing.T) {
 		f := Limited(limit)
 		greedy, modest := openFor(t, f, 0, 7).Number, openFor(t, f, 0, 8).Number
 		Do(t, f, 0, op.Set{Key: []byte("large"), Value: make([]byte, 50_000), Protect: true})
-		read := op.Txn{Then: []op.Op{op.Get{Key: []byte("large")}, Incr("n")}}
+		read := txnop.Txn{Then: []op.Op{op.Get{Key: []byte("large")}, Incr("n")}}
 		full := false
 		for i := uint64(1); !full; i++ {
 			full = Run(t, f, 0, op.Command{Session: uint64(greedy), Sequence: i, Op: read}).Err != nil

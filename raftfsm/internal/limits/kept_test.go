@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 func TestOnceIsForgottenAtItsEnd(t *testing.T) {
 	t.Parallel()
 	f := NewFSM()
-	o := OnceOf(op.Txn{Then: []op.Op{Incr("n")}})
+	o := OnceOf(txnop.Txn{Then: []op.Op{Incr("n")}})
 	Do(t, f, 0, o)
 	if res := Do(t, f, 999, o)[0]; !res.Found {
 		t.Errorf("%+v; want it done before", res)
@@ -26,7 +27,7 @@ func TestOnceIsForgottenAtItsEnd(t *testing.T) {
 func TestOnceIsNeverEvicted(t *testing.T) {
 	t.Parallel()
 	f := Limited(1000)
-	o := OnceOf(op.Txn{Then: []op.Op{Incr("n")}})
+	o := OnceOf(txnop.Txn{Then: []op.Op{Incr("n")}})
 	Do(t, f, 0, o)
 	for i := range 100 {
 		Do(t, f, 0, Set(string(rune('a'+i)), "some value"))
@@ -39,8 +40,8 @@ func TestOnceIsNeverEvicted(t *testing.T) {
 func TestOnceRefusesAnAnswerTooLargeToKeep(t *testing.T) {
 	t.Parallel()
 	f := NewFSM()
-	Do(t, f, 0, op.Set{Key: []byte("a"), Value: make([]byte, op.MaxKept)})
-	o := OnceOf(op.Txn{Then: []op.Op{Set("new", ""), op.Get{Key: []byte("a")}}})
+	Do(t, f, 0, op.Set{Key: []byte("a"), Value: make([]byte, txnop.MaxKept)})
+	o := OnceOf(txnop.Txn{Then: []op.Op{Set("new", ""), op.Get{Key: []byte("a")}}})
 	o.Rationed = true
 	res := Do(t, f, 0, o)[0]
 	if !errors.Is(res.Err, op.ErrRefused) || AllKeys(f) != "a" {
@@ -56,8 +57,8 @@ func TestAnswersUnderKeysHaveATenthOfTheGroup(t *testing.T) {
 	f := Limited(limit)
 	Do(t, f, 0, op.Set{Key: op.AttachedKey(3, op.MediaKind, nil), Value: make([]byte, limit/8), Protect: true}) // as any client can
 	before := f.Stats().ProtectedBytes
-	once := func(i int) op.Once {
-		o := OnceOf(op.Txn{Then: []op.Op{Incr("n")}})
+	once := func(i int) txnop.Once {
+		o := OnceOf(txnop.Txn{Then: []op.Op{Incr("n")}})
 		o.Key, o.Rationed = op.AttachedKey(0, op.AnswerKind, []byte{byte(i)}), true
 		return o
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -20,7 +21,7 @@ func TestALoweredLimitIsReachedBitByBit(t *testing.T) {
 	Fill(t, f, records, 10)
 	each := f.Stats().Bytes / records
 	limit := kept * each
-	Do(t, f, 0, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit})})
+	Do(t, f, 0, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit})})
 	if s := f.Stats(); s.Evicted > maxBacklog || s.Evicted < maxBacklog-1 || !f.SweepDue(0) {
 		t.Errorf("%d records evicted, sweep due: %v, want about %d and that", s.Evicted, f.SweepDue(0), maxBacklog)
 	}
@@ -30,7 +31,7 @@ func TestALoweredLimitIsReachedBitByBit(t *testing.T) {
 		before := f.Stats()
 		entry := EntryOf(0, nil, Set(fmt.Sprintf("new%d", i), "0123456789"), Set(fmt.Sprintf("newer%d", i), ""))
 		if i%3 == 0 {
-			entry = EntryOf(0, nil, op.Sweep{Limit: 300})
+			entry = EntryOf(0, nil, groupop.Sweep{Limit: 300})
 		}
 		ApplyEntry(t, f, entry)
 		ApplyEntry(t, other, entry)
@@ -57,7 +58,7 @@ func TestALargeRecordMakesItsRoomAtOnce(t *testing.T) {
 	f := NewFSM()
 	Fill(t, f, records, 10)
 	limit := f.Stats().Bytes
-	Do(t, f, 0, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit})})
+	Do(t, f, 0, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit})})
 	Do(t, f, 0, op.Set{Key: []byte("large"), Value: make([]byte, limit*9/10)})
 	if s := f.Stats(); s.Bytes > limit || s.Evicted <= maxBacklog {
 		t.Errorf("%d bytes with a limit of %d, %d records evicted", s.Bytes, limit, s.Evicted)

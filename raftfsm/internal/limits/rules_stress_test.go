@@ -7,6 +7,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
 )
@@ -35,19 +37,19 @@ func TestDeepTreesLeaveNothingBehind(t *testing.T) {
 				other = Restored(t, Persist(t, TakeSnapshot(t, f)))
 				o = WithRules(1<<20+random.Int64N(2<<20), policy(), rule.Rule{Prefix: "a:", Evict: policy().String(), MaxBytes: random.Int64N(2) << 20})
 			case now%7 == 0:
-				o = op.Sweep{Limit: 2}
+				o = groupop.Sweep{Limit: 2}
 			case now%10 == 1:
-				o = op.Prepare{Attempt: AttemptOf(1, uint64(now)), Ops: []op.Op{o, write(i + 1)}}
+				o = txnop.Prepare{Attempt: AttemptOf(1, uint64(now)), Ops: []op.Op{o, write(i + 1)}}
 			case now%3 == 0:
-				o = op.Txn{Then: []op.Op{o, write(i + 1), write(i + 2)}}
+				o = txnop.Txn{Then: []op.Op{o, write(i + 1), write(i + 2)}}
 			}
-			finish := op.Finish{Attempt: AttemptOf(1, uint64(now-5)), Commit: true, Forget: true}
+			finish := txnop.Finish{Attempt: AttemptOf(1, uint64(now-5)), Commit: true, Forget: true}
 			if !SameResults(Do(t, f, now, o, finish), Do(t, other, now, o, finish)) || f.Mark() != other.Mark() {
 				t.Fatalf("seed %d: the replicas differ at step %d", seed, now)
 			}
 		}
 		for i := range keys {
-			Do(t, f, 1000, op.Delete{Key: []byte(key(i))}, op.Sweep{Limit: 10_000})
+			Do(t, f, 1000, op.Delete{Key: []byte(key(i))}, groupop.Sweep{Limit: 10_000})
 		}
 		if s := f.State(); s.Meter().Usage().Total() != 0 || HasLeftoverCounts(s) || s.Records().Observers().Counts().Evicted == 0 {
 			t.Errorf("seed %d: %d bytes are left after %d evictions: %+v", seed, s.Meter().Usage().Total(), s.Records().Observers().Counts().Evicted, s.Records().Partitions())

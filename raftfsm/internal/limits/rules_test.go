@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
@@ -35,8 +38,8 @@ func TestEveryKindOfWriteKeepsToAQuota(t *testing.T) {
 		"mset":    op.MSet{Pairs: []op.Pair{{Key: []byte("other")}, {Key: more.Key, Value: more.Value}}},
 		"edit":    op.Edit{Key: more.Key, Length: 2000},
 		"rewrite": op.Rewrite{Key: more.Key, Root: op.Patch{Middle: make([]byte, 2000)}},
-		"txn":     op.Txn{Then: both}, "once": op.Once{Key: []byte("once"), Txn: op.Txn{Then: both}}, "series": op.Series{Ops: []op.Op{more}},
-		"prepare": op.Prepare{Attempt: AttemptOf(1, 1), Ops: both}, "decide": op.Decide{Attempt: AttemptOf(1, 1), Commit: true, Ops: both},
+		"txn":     txnop.Txn{Then: both}, "once": txnop.Once{Key: []byte("once"), Txn: txnop.Txn{Then: both}}, "series": txnop.Series{Ops: []op.Op{more}},
+		"prepare": txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: both}, "decide": txnop.Decide{Attempt: AttemptOf(1, 1), Commit: true, Ops: both},
 	} {
 		f := Limited(1)
 		Do(t, f, 1, WithRules(8<<20, rule.AllKeysLRU, rule.Rule{Prefix: "job:", Evict: "never", MaxBytes: 1 << 20}))
@@ -54,7 +57,7 @@ func TestEveryKindOfWriteKeepsToAQuota(t *testing.T) {
 
 func TestWritesThatAddNothingPassWhenFull(t *testing.T) {
 	t.Parallel()
-	for name, settings := range map[string]op.Configure{
+	for name, settings := range map[string]groupop.Configure{
 		"group": WithRules(1<<20, rule.NoEviction),
 		"quota": WithRules(8<<20, rule.NoEviction, rule.Rule{Prefix: "job:", MaxBytes: 1 << 20}),
 	} {
@@ -64,8 +67,8 @@ func TestWritesThatAddNothingPassWhenFull(t *testing.T) {
 		session := Open(t, f, 1)
 		move := func(i int) []op.Op { return []op.Op{Kilo("job:", i), op.Delete{Key: Kilo("job:1000", i).Key}} }
 		for i, o := range []op.Write{
-			Kilo("job:1000", 0), op.Expire{Key: []byte("job:10000"), TTL: 5000}, op.Txn{Then: move(1)},
-			op.Prepare{Attempt: AttemptOf(1, 1), Ops: move(2)}, op.Decide{Attempt: AttemptOf(2, 1), Commit: true, Ops: move(3)},
+			Kilo("job:1000", 0), op.Expire{Key: []byte("job:10000"), TTL: 5000}, txnop.Txn{Then: move(1)},
+			txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: move(2)}, txnop.Decide{Attempt: AttemptOf(2, 1), Commit: true, Ops: move(3)},
 		} {
 			if res := Run(t, f, 1, op.Command{Op: o, Session: session, Sequence: uint64(i + 1)}); res.Err != nil {
 				t.Errorf("%s, %s: %v", name, o.Code(), res.Err)
@@ -112,7 +115,7 @@ func TestLocksAndProtectedKeysStayUnderEveryPolicy(t *testing.T) {
 	for policy := range rule.NoEviction + 1 {
 		f := Limited(1)
 		Do(t, f, 1, WithRules(1<<20, policy), op.Set{Key: []byte("lock"), Value: []byte("token"), TTL: 100, Lock: true},
-			op.Set{Key: []byte("protected"), TTL: 100, Protect: true}, op.Acquire{Name: []byte("named"), Units: 1, Of: 1, TTL: 1000})
+			op.Set{Key: []byte("protected"), TTL: 100, Protect: true}, lockop.Acquire{Name: []byte("named"), Units: 1, Of: 1, TTL: 1000})
 		for i := range 3000 {
 			o := Kilo("k", i)
 			o.TTL = 60_000
@@ -158,7 +161,7 @@ func TestALockedCollectionIsNotEvicted(t *testing.T) {
 	for _, policy := range []rule.Policy{rule.AllKeysLRU, rule.AllKeysLFU, rule.VolatileTTL} {
 		f := Limited(1)
 		Do(t, f, 1, WithRules(1<<20, policy), PushKilos("list", 10), op.Expire{Key: []byte("list"), TTL: 1000},
-			op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{PushKilos("list", 1)}})
+			txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{PushKilos("list", 1)}})
 		for i := range 3000 {
 			o := Kilo("k", i)
 			o.TTL = 60_000
@@ -174,10 +177,10 @@ func TestASnapshotHasRulesAndARestoreUnderWay(t *testing.T) {
 	t.Parallel()
 	f, key := Limited(1), []byte("cache:1")
 	settings := WithRules(8<<20, rule.NoEviction, rule.Rule{Prefix: "cache:", Evict: "lru"}).Settings
-	Do(t, f, 1, op.Configure{Settings: AtLevel(op.Routine, settings)}, // later levels take no snapshot during a restore
-		op.Refill{Restore: 5, Adopt: op.Adopt{OnSlot: op.XXHash.SlotOf(key), Records: []op.Adopted{{Key: key, Record: op.Record{Version: 1}}}}})
+	Do(t, f, 1, groupop.Configure{Settings: AtLevel(op.Routine, settings)}, // later levels take no snapshot during a restore
+		groupop.Refill{Restore: 5, Adopt: groupop.Adopt{OnSlot: op.XXHash.SlotOf(key), Records: []op.Adopted{{Key: key, Record: op.Record{Version: 1}}}}})
 	other := Restored(t, Persist(t, TakeSnapshot(t, f)))
-	for _, o := range []op.Write{op.Suspend{Restore: 5}, op.EndRestore{Restore: 5, Done: true, FreshIDs: true}, op.Sweep{Limit: 9}} {
+	for _, o := range []op.Write{groupop.Suspend{Restore: 5}, groupop.EndRestore{Restore: 5, Done: true, FreshIDs: true}, groupop.Sweep{Limit: 9}} {
 		Do(t, f, 2, o)
 		Do(t, other, 2, o)
 	}
@@ -209,13 +212,13 @@ func TestPagesAreFreedWhileAGroupIsOverItsLimit(t *testing.T) {
 	}{
 		"eviction":    {rule.AllKeysLRU, []op.Write{large}},
 		"lower limit": {rule.AllKeysLRU, []op.Write{WithRules(1<<20, rule.AllKeysLRU)}},
-		"transaction": {rule.StringsLRU, []op.Write{op.Txn{Then: []op.Op{large, remove, Set("small", "v")}}}},
+		"transaction": {rule.StringsLRU, []op.Write{txnop.Txn{Then: []op.Op{large, remove, Set("small", "v")}}}},
 		"delete":      {rule.StringsLRU, []op.Write{WithRules(1<<20, rule.StringsLRU), remove}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := Limited(1)
 			Do(t, f, 1, WithRules(8<<20, c.policy), PushKilos("list", 2500), PushKilos("list", 2000), Set("other", strings.Repeat("v", 3<<20)))
-			Do(t, f, 1, append(c.writes, op.Sweep{Limit: 10_000})...)
+			Do(t, f, 1, append(c.writes, groupop.Sweep{Limit: 10_000})...)
 			if left := AttachedRecords(f.State()); left != 0 {
 				t.Errorf("%d pages are left", left)
 			}
@@ -226,7 +229,7 @@ func TestPagesAreFreedWhileAGroupIsOverItsLimit(t *testing.T) {
 func TestOOMNamesPolicyKeptKeysAndRemedy(t *testing.T) {
 	t.Parallel()
 	const limit = 3 << 19
-	for want, settings := range map[string]op.Configure{
+	for want, settings := range map[string]groupop.Configure{
 		"volatile-allstrings-lru never evicts hashes, .*CONFIG SET maxmemory-policy allkeys-lru$": WithRules(limit, rule.StringsLRU),
 		"volatile-ttl never evicts keys without a TTL, .*add memory":                              WithRules(limit, rule.VolatileTTL),
 		"noeviction never evicts any key; delete keys":                                            WithRules(limit, rule.NoEviction),

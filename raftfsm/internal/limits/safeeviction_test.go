@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
@@ -28,7 +29,7 @@ func TestKeysWithATTLGoFirstWhileTheyHoldAQuarter(t *testing.T) {
 	older := WithRules(limit, rule.StringsLRU)
 	older.Settings.SafeEviction = false
 	for name, test := range map[string]struct {
-		settings op.Configure
+		settings groupop.Configure
 		state    int // kilobytes without a TTL
 		spared   bool
 	}{

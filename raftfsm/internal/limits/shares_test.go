@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -40,7 +42,7 @@ func TestNoFloodTakesALockFromARedisClient(t *testing.T) {
 	if !err.Is(op.ErrOutOfMemory) || held > limit/4 || held < limit/5 {
 		t.Errorf("%d bytes of locks of %d, and then %v; want nearly a quarter", held, limit, err)
 	}
-	refused := []op.Write{clientLock("late", 0), op.Txn{Then: []op.Op{clientLock("late", 0)}}, op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{clientLock("late", 0)}}}
+	refused := []op.Write{clientLock("late", 0), txnop.Txn{Then: []op.Op{clientLock("late", 0)}}, txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{clientLock("late", 0)}}}
 	for _, o := range refused {
 		if res := Do(t, f, 1000, o)[0]; !res.Err.Is(op.ErrOutOfMemory) {
 			t.Errorf("the first of two steps, without room, by %T: %v", o, res.Err)
@@ -87,7 +89,7 @@ func TestWhatCountsAsALock(t *testing.T) {
 		"without end":          {[]op.Write{clientLock("l", 0)}, "sticky"},
 		"then with an end":     {[]op.Write{clientLock("l", 0), inAnHour}, "lock"},
 		"then with a late one": {[]op.Write{clientLock("l", 0), op.Expire{Key: key, TTL: hour + 1, Lock: true}}, "sticky"},
-		"then, over groups":    {[]op.Write{clientLock("l", 0), op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{inAnHour}}, op.Finish{Attempt: AttemptOf(1, 1), Commit: true}}, "lock"},
+		"then, over groups":    {[]op.Write{clientLock("l", 0), txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{inAnHour}}, txnop.Finish{Attempt: AttemptOf(1, 1), Commit: true}}, "lock"},
 		"then, by another":     {[]op.Write{clientLock("l", 0), op.Expire{Key: key, TTL: hour}}, "sticky"},
 		"kept, and then not":   {[]op.Write{clientLock("l", 1000), op.Expire{Key: key}, inAnHour}, "lock"},
 		"a value with an end":  {[]op.Write{Set("l", "v"), inAnHour}, ""},
@@ -100,8 +102,8 @@ func TestWhatCountsAsALock(t *testing.T) {
 		"kept for ever":        {[]op.Write{clientLock("l", 1000), op.Expire{Key: key}}, "sticky"},
 		"replaced by a value":  {[]op.Write{clientLock("l", 1000), Set("l", "v")}, "sticky"},
 		"made long":            {[]op.Write{clientLock("l", 1000), op.Splice{Key: key, At: op.AtEnd, Part: make([]byte, 200), Max: 1000}}, "sticky"},
-		"in a transaction":     {[]op.Write{op.Txn{Then: []op.Op{clientLock("l", 1000)}}}, "lock"},
-		"over several groups":  {[]op.Write{op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{clientLock("l", 1000)}}, op.Finish{Attempt: AttemptOf(1, 1), Commit: true}}, "lock"},
+		"in a transaction":     {[]op.Write{txnop.Txn{Then: []op.Op{clientLock("l", 1000)}}}, "lock"},
+		"over several groups":  {[]op.Write{txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{clientLock("l", 1000)}}, txnop.Finish{Attempt: AttemptOf(1, 1), Commit: true}}, "lock"},
 		"given back":           {[]op.Write{clientLock("l", 1000), op.Delete{Key: key}, Set("l", "v")}, ""},
 		"protected by another": {[]op.Write{clientLock("l", 1000), op.Set{Key: key, Protect: true}}, "protected"},
 	} {
@@ -131,14 +133,14 @@ func TestWhatCountsAsALock(t *testing.T) {
 func TestASweepEvictsAFormerLock(t *testing.T) {
 	t.Parallel()
 	f := Limited(20_000)
-	Do(t, f, 1000, clientLock("lock", 10_000), op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 10, Epoch: 1})})
+	Do(t, f, 1000, clientLock("lock", 10_000), groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 10, Epoch: 1})})
 	if !Get(f, "lock", 1000).Found || f.SweepDue(1000) {
 		t.Fatal("a lower limit takes a lock")
 	}
 	if Do(t, f, 1000, op.Expire{Key: []byte("lock")}); !f.SweepDue(1000) {
 		t.Error("no sweep is due")
 	}
-	if Do(t, f, 1000, op.Sweep{Limit: 1}); f.Stats().Bytes != 0 {
+	if Do(t, f, 1000, groupop.Sweep{Limit: 1}); f.Stats().Bytes != 0 {
 		t.Errorf("%d bytes are left", f.Stats().Bytes)
 	}
 }
@@ -149,8 +151,8 @@ func TestALockInTwoStepsKeepsItsRoom(t *testing.T) {
 	end := op.Expire{Key: []byte("two steps"), TTL: 50_000, Lock: true}
 	for _, second := range [][]op.Write{
 		{end},
-		{op.Txn{Then: []op.Op{end, Set("k", "v")}}},
-		{op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{end}}, op.Finish{Attempt: AttemptOf(1, 1), Commit: true}},
+		{txnop.Txn{Then: []op.Op{end, Set("k", "v")}}},
+		{txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{end}}, txnop.Finish{Attempt: AttemptOf(1, 1), Commit: true}},
 	} {
 		for _, corrected := range []bool{false, true} {
 			f := Configured(t, 20_000, corrected)
@@ -158,7 +160,7 @@ func TestALockInTwoStepsKeepsItsRoom(t *testing.T) {
 			for i := range 1000 {
 				Do(t, f, 1000, clientLock(fmt.Sprint(i), 10_000))
 			}
-			if res := Do(t, f, 1000, op.Txn{Then: []op.Op{end, clientLock("a new one", 1000)}})[0]; !res.Err.Is(op.ErrOutOfMemory) {
+			if res := Do(t, f, 1000, txnop.Txn{Then: []op.Op{end, clientLock("a new one", 1000)}})[0]; !res.Err.Is(op.ErrOutOfMemory) {
 				t.Errorf("a new lock takes of the reserve: %+v", res)
 			}
 			for _, o := range second {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
@@ -43,8 +44,8 @@ func TestAStatInATransactionCountsPages(t *testing.T) {
 	for _, settings := range []op.GroupSettings{AtLevel(op.Transfers, tenantSettings()), tenantSettings()} {
 		f := raftfsm.New(raftfsm.Config{Settings: settings})
 		for _, entry := range [][]op.Write{
-			{op.Txn{Then: ops}},
-			{op.Prepare{Attempt: AttemptOf(1, 1), Ops: ops}, op.Finish{Attempt: AttemptOf(1, 1), Commit: true}},
+			{txnop.Txn{Then: ops}},
+			{txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: ops}, txnop.Finish{Attempt: AttemptOf(1, 1), Commit: true}},
 		} {
 			inside := Do(t, f, 1, entry...)[0].Results[1].Number
 			outside := Read(f, stat, 0, nil).Number

@@ -16,7 +16,7 @@ type Replica struct {
 type Counts struct {
 	Evicted, EvictedPersistent, Expired uint64
 	EvictedKeys, ExpiredKeys            uint64 // without attached records
-	Changes                             uint64 // see op.ReplicaStatus
+	Changes                             uint64 // see clusterop.ReplicaStatus
 }
 
 // New returns observers whose feed takes so many bytes. onPage is called before a page changes, and may be nil.

@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 )
 
@@ -34,7 +35,7 @@ type Set [op.Slots / 64]uint64
 
 func (s *Set) Has(slot uint16) bool { return s[slot/64]&(1<<(slot%64)) != 0 }
 
-func SetOf(runs []op.SlotRun) (s Set) {
+func SetOf(runs []groupop.SlotRun) (s Set) {
 	for _, run := range runs {
 		for slot := int(run.First); slot <= int(run.Last); slot++ {
 			s[slot/64] |= 1 << (slot % 64)
@@ -66,8 +67,8 @@ func AfterReset(epoch uint64, owns func(slot uint16) bool) Slots {
 	return slots
 }
 
-// AfterSplit returns the slots behind an op.Split at an index. The child keeps those that the parent gives up.
-func (o Slots) AfterSplit(split op.Split, index uint64) Slots {
+// AfterSplit returns the slots behind an groupop.Split at an index. The child keeps those that the parent gives up.
+func (o Slots) AfterSplit(split groupop.Split, index uint64) Slots {
 	moving := SetOf(split.Slots)
 	o.Split = split.Change
 	o.Since = index
@@ -137,8 +138,8 @@ func (o *Slots) Term() uint64 {
 // Misses returns why the group does not have the slots of an operation, or nil. This try has done nothing then. It is
 // not known yet who has them, or the caller's map is old.
 func (o *Slots) Misses(hash op.Hash, routed op.Routed) *op.Error {
-	_, suspends := routed.(op.Suspend) // the group may be suspended already, and its first answer was lost
-	_, ends := routed.(op.EndTxns)     // the group may have decided them before it was divided
+	_, suspends := routed.(groupop.Suspend) // the group may be suspended already, and its first answer was lost
+	_, ends := routed.(op.EndTxns)          // the group may have decided them before it was divided
 	if suspends || ends {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm/internal/snapfile"
 )
@@ -57,7 +58,7 @@ func (c *Clock) Shift(by int64) {
 		if old.Stamp == 0 {
 			continue
 		}
-		effects := t.hash.ShiftTimes(timed.key, Record(old.Item), by, t.Peek)
+		effects := groupop.ShiftTimes(t.hash, timed.key, Record(old.Item), by, t.Peek)
 		for _, e := range effects {
 			c.storeShifted(old.Slot, e, len(effects) > 1)
 		}

@@ -8,6 +8,10 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -25,12 +29,12 @@ func elementIn(format string, args ...any) op.Element {
 // timedState has all that stores a time, with a group time that is so far ahead. Wall time and log time are the same for all.
 func timedState(t *testing.T, ahead int64) *raftfsm.FSM {
 	f := raftfsm.New(raftfsm.Config{Settings: CurrentSettings(1 << 30)})
-	Do(t, f, trueTime+ahead, op.SetClock{WallOffset: -ahead, LogOffset: oneYear - ahead})
+	Do(t, f, trueTime+ahead, groupop.SetClock{WallOffset: -ahead, LogOffset: oneYear - ahead})
 	name := []byte("name")
 	writes := []op.Write{
-		op.Lead{}, op.OpenSession{TTL: 60_000}, Set("lasting", "v"), op.Set{Key: name, TTL: 5000},
-		op.Acquire{Name: name, Units: 1, Of: 1, TTL: 5000}, op.Take{Name: name, Units: 9, Interval: 1e6, Burst: 10}, Emit("k", name, 60_000),
-		op.TakeEvents{Outbox: Orders, Group: name, Parts: []op.EventReader{{OnSlot: op.XXHash.SlotOf([]byte("k")), Lease: 5000}}},
+		lockop.Lead{}, op.OpenSession{TTL: 60_000}, Set("lasting", "v"), op.Set{Key: name, TTL: 5000},
+		lockop.Acquire{Name: name, Units: 1, Of: 1, TTL: 5000}, lockop.Take{Name: name, Units: 9, Interval: 1e6, Burst: 10}, Emit("k", name, 60_000),
+		outboxop.TakeEvents{Outbox: Orders, Group: name, Parts: []outboxop.EventReader{{OnSlot: op.XXHash.SlotOf([]byte("k")), Lease: 5000}}},
 		elementIn("rpush list a b"), op.Expire{Key: []byte("list"), TTL: 60_000},
 		op.Pop{Element: elementIn("lpop list"), Delivery: make([]byte, op.DeliverySize)},
 		elementIn("hset small a 1"), elementIn("xgroup|create stream g 0 mkstream"),
@@ -55,15 +59,15 @@ func timedState(t *testing.T, ahead int64) *raftfsm.FSM {
 func timedAnswers(t *testing.T, f *raftfsm.FSM) (answers []any) {
 	name := []byte("name")
 	reads := []op.Read{
-		op.Stat{Key: name}, op.ShowLock{Name: name}, op.AwaitJob{Name: []byte("q")},
-		op.ReadEvents{Outbox: Orders, Group: name, Last: op.Slots - 1, Limit: 9}, op.ShowOutbox{Outbox: Orders, Last: op.Slots - 1},
+		op.Stat{Key: name}, lockop.ShowLock{Name: name}, op.AwaitJob{Name: []byte("q")},
+		outboxop.ReadEvents{Outbox: Orders, Group: name, Last: op.Slots - 1, Limit: 9}, outboxop.ShowOutbox{Outbox: Orders, Last: op.Slots - 1},
 		op.Elements(elementIn("hash|ends hash")), op.Elements(elementIn("stream|pairs stream")), op.Elements(QueueCommand("status")),
 		op.Elements(QueueCommand("jobs", []byte("d"), nil, []byte("999"))), op.Elements(QueueCommand("jobs", []byte("o"), nil, []byte("999"))),
 	}
 	for _, later := range []int64{0, 4999, 5000, 9000, 60_000} {
 		now := trueTime + oneYear + later
 		results := Do(t, f, now, QueueCommand("claim", collection.ClaimArgs(999, 90_000), name),
-			op.Take{Name: name, Units: 5, Interval: 1e6, Burst: 10}, elementIn("xadd stream * f v"), op.Sweep{Limit: 999})
+			lockop.Take{Name: name, Units: 5, Interval: 1e6, Burst: 10}, elementIn("xadd stream * f v"), groupop.Sweep{Limit: 999})
 		claimed, _ := results[0].Elements()
 		for _, encoded := range claimed.List {
 			j, _ := collection.ReadJob(encoded)
@@ -91,7 +95,7 @@ func TestOffsetsAndSetBacksChangeNoAnswer(t *testing.T) {
 	want := timedAnswers(t, timedState(t, 0))
 	setBack := timedState(t, oneYear)
 	replica := Restored(t, Persist(t, TakeSnapshot(t, setBack)))
-	o := op.SetClock{LogOffset: oneYear, SetBack: oneYear}
+	o := groupop.SetClock{LogOffset: oneYear, SetBack: oneYear}
 	for _, f := range []*raftfsm.FSM{setBack, replica} {
 		Do(t, f, trueTime+oneYear, o, o) // two leaders may propose it
 	}
@@ -110,19 +114,19 @@ func TestOffsetsAndSetBacksChangeNoAnswer(t *testing.T) {
 
 func TestASetBackKeepsTheOutcomesOfTransactions(t *testing.T) {
 	f := NewFSM()
-	decide := func(id byte, deadline int64) op.Decide {
-		o := op.Decide{Attempt: AttemptOf(id, 1), Commit: true, Ops: []op.Op{Add("n")}}
+	decide := func(id byte, deadline int64) txnop.Decide {
+		o := txnop.Decide{Attempt: AttemptOf(id, 1), Commit: true, Ops: []op.Op{Add("n")}}
 		o.Attempt.Deadline = deadline
 		return o
 	}
 	const now = trueTime + oneYear
 	committed, late, prepared := decide(1, now+1), decide(2, trueTime+op.TxnPatience), decide(3, now+1).Attempt
-	setBack := op.SetClock{LogOffset: oneYear, SetBack: oneYear}
-	Do(t, f, now, committed, late, op.Prepare{Attempt: prepared, Ops: []op.Op{Add("other")}}, setBack)
+	setBack := groupop.SetClock{LogOffset: oneYear, SetBack: oneYear}
+	Do(t, f, now, committed, late, txnop.Prepare{Attempt: prepared, Ops: []op.Op{Add("other")}}, setBack)
 	if f.Time() != now {
 		t.Error("the time was set back under a prepared transaction")
 	}
-	Do(t, f, now, op.Finish{Attempt: prepared}, setBack)
+	Do(t, f, now, txnop.Finish{Attempt: prepared}, setBack)
 	f = Restored(t, Persist(t, TakeSnapshot(t, f)))
 	res := Do(t, f, now, committed, late, Add("n"))
 	if res[0].Number != int64(op.Committed) || res[1].Number != int64(op.Aborted) || res[2].Number != 2 {

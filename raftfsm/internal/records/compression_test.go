@@ -10,6 +10,9 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/samples"
 	"github.com/ringraft/ringraft/internal/data/compressed"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/records"
@@ -31,9 +34,9 @@ func statusOf(f *raftfsm.FSM, d *compressed.Dictionary) string {
 func TestADictionaryStaysWhileItIsNeeded(t *testing.T) {
 	t.Parallel()
 	f, all := NewFSM(), TestDictionaries()
-	first, retire := all[0], op.RetireDictionary{ID: all[0].ID()}
+	first, retire := all[0], groupop.RetireDictionary{ID: all[0].ID()}
 	attempt := op.Attempt{ID: samples.TxnID(1), Number: 1, Deadline: 2000}
-	prepare := CompressWith(first, op.Prepare{Attempt: attempt, Ops: []op.Op{op.Set{Key: []byte("k"), Value: cachevalue.Model(0).Value(1000, 500)}}})
+	prepare := CompressWith(first, txnop.Prepare{Attempt: attempt, Ops: []op.Op{op.Set{Key: []byte("k"), Value: cachevalue.Model(0).Value(1000, 500)}}})
 	for i, step := range []struct {
 		do   op.Write
 		want string // of all dictionaries
@@ -43,11 +46,11 @@ func TestADictionaryStaysWhileItIsNeeded(t *testing.T) {
 		{prepare, "current gone current"},
 		{StoreDictionary(all[1]), "retired current current"},
 		{retire, "retired current current"},
-		{op.Finish{Attempt: attempt, Commit: true}, "retired current current"},
+		{txnop.Finish{Attempt: attempt, Commit: true}, "retired current current"},
 		{retire, "retired current current"},
 		{FlushOf(1, 0), "retired retired current"},
 		{retire, "retired retired current"},
-		{op.Sweep{Limit: 1 << 20}, "retired retired current"},
+		{groupop.Sweep{Limit: 1 << 20}, "retired retired current"},
 		{retire, "gone retired current"},
 	} {
 		res := Do(t, f, 1000, step.do)[0]
@@ -64,7 +67,7 @@ func TestDictionariesKeepToTheirShare(t *testing.T) {
 	content := TestDictionaries()[0].Encoded()[1:]
 	for tenant := 0; ; tenant++ {
 		encoded := append(fmt.Appendf(nil, "\x04%04d", tenant), content...)
-		err := Do(t, f, 1, op.StoreDictionary{Dictionary: encoded})[0].Err
+		err := Do(t, f, 1, groupop.StoreDictionary{Dictionary: encoded})[0].Err
 		if f.Stats().Bytes > leastDictionaryRoom+1<<10 || err != nil && (!err.Is(op.ErrOutOfMemory) || tenant < 10) {
 			t.Fatalf("dictionary %d: %d bytes, error %v", tenant, f.Stats().Bytes, err)
 		}
@@ -80,12 +83,12 @@ func TestOnlyALeaderCompresses(t *testing.T) {
 	plain := op.Set{Key: key, Value: value}
 	limits := op.Limits{MaxValue: 1 << 20}
 	for _, o := range []op.Write{
-		plain, op.MSet{Pairs: []op.Pair{{Key: key, Value: value}}}, op.Series{Ops: []op.Op{plain}}, op.Txn{Then: []op.Op{plain}},
-		op.Fenced{Name: key, Token: 1, Op: plain}, op.Replace{Key: key, Image: op.ImageOf(op.Loose{}, key, op.Record{Value: value})},
-		op.Once{Key: []byte("once"), Mark: make([]byte, op.MarkSize), TTL: 1, Txn: op.Txn{Else: []op.Op{plain}}},
+		plain, op.MSet{Pairs: []op.Pair{{Key: key, Value: value}}}, txnop.Series{Ops: []op.Op{plain}}, txnop.Txn{Then: []op.Op{plain}},
+		txnop.Fenced{Name: key, Token: 1, Op: plain}, op.Replace{Key: key, Image: op.ImageOf(op.Loose{}, key, op.Record{Value: value})},
+		txnop.Once{Key: []byte("once"), Mark: make([]byte, txnop.MarkSize), TTL: 1, Txn: txnop.Txn{Else: []op.Op{plain}}},
 	} {
 		encoded := op.Append(nil, CompressWith(nil, o))
-		sent, err := op.Decode(encoded)
+		sent, err := opcodec.Decode(encoded)
 		if err != nil || len(encoded) > len(value)/2 {
 			t.Fatalf("%s has %d bytes in the log, error %v", o.Code(), len(encoded), err)
 		}
@@ -135,7 +138,7 @@ func TestADamagedValueIsADamagedReplica(t *testing.T) {
 func TestASnapshotWithoutItsDictionaryIsRefused(t *testing.T) {
 	t.Parallel()
 	f, d := NewFSM(), TestDictionaries()[0]
-	Do(t, f, 1, StoreDictionary(d), CompressedSet(d, "k", 500), op.Delete{Key: op.DictionaryKey(d.ID())})
+	Do(t, f, 1, StoreDictionary(d), CompressedSet(d, "k", 500), op.Delete{Key: groupop.DictionaryKey(d.ID())})
 	snapshot := Persist(t, TakeSnapshot(t, f))
 	_, backupErr := raftfsm.Read(bytes.NewReader(snapshot), nil)
 	for _, err := range []error{Restore(NewFSM(), snapshot), backupErr} {

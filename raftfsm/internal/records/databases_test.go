@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -15,7 +16,7 @@ func TestKeysAreCountedByDatabase(t *testing.T) {
 		Do(t, f, 1000, Set(key, "v"))
 	}
 	Do(t, f, 1000, op.Expire{Key: []byte("@db1:a"), TTL: 5000}, op.Delete{Key: []byte("@db9:a")})
-	want := op.DatabaseCounts{0: {Keys: 6}, 1: {Keys: 2, Expiring: 1}, 10: {Keys: 1}, 15: {Keys: 1}}
+	want := clusterop.DatabaseCounts{0: {Keys: 6}, 1: {Keys: 2, Expiring: 1}, 10: {Keys: 1}, 15: {Keys: 1}}
 	for name, f := range map[string]*raftfsm.FSM{"as applied": f, "from a snapshot": Restored(t, Persist(t, TakeSnapshot(t, f)))} {
 		if got := f.Stats().Databases; got != want {
 			t.Errorf("%s: %v, want %v", name, got, want)

@@ -8,14 +8,14 @@ import (
 	"sync/atomic"
 
 	"github.com/ringraft/ringraft/internal/data/compressed"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 )
 
 // A missing dictionary would be lost data. Two rules prevent that, both within the log:
 //
-//   - No compressed value is stored or prepared unless the group has its dictionary (op.CheckDictionaries).
+//   - No compressed value is stored or prepared unless the group has its dictionary (txnop.CheckDictionaries).
 //   - No dictionary is removed while a record or a prepared transaction needs it (Retire).
 //
 // The leader decides when to store and to retire one (shard/internal/compress). See docs/decisions/0121-compression.md.
@@ -63,7 +63,7 @@ func (ds *Dictionaries) countUser(value []byte, sign int64) {
 
 func (ds *Dictionaries) index(key, value []byte, sign int64) {
 	d, err := compressed.Open(value[1:])
-	if err != nil || !bytes.Equal(key, op.DictionaryKey(d.ID())) {
+	if err != nil || !bytes.Equal(key, groupop.DictionaryKey(d.ID())) {
 		return // then Check refuses a snapshot that needs it
 	}
 	ds.bytes += sign * lru.Cost(len(key), len(value))
@@ -117,7 +117,7 @@ func (ds *Dictionaries) Retire(id compressed.ID, prepared map[compressed.ID]bool
 	needed := ds.users[id] > 0 || prepared[id]
 	switch {
 	case found && !needed:
-		old := ds.table.Ref(0, op.DictionaryKey(id))
+		old := ds.table.Ref(0, groupop.DictionaryKey(id))
 		ds.table.change(removed, &old, lru.Item{})
 	case found && !d.retired:
 		ds.put(d.Dictionary, retiredDictionary)
@@ -135,7 +135,7 @@ func (ds *Dictionaries) Check(prepared map[compressed.ID]bool) error {
 }
 
 func (ds *Dictionaries) put(d *compressed.Dictionary, status byte) {
-	putGroupRecord(ds.table, op.DictionaryKey(d.ID()), append([]byte{status}, d.Encoded()...))
+	putGroupRecord(ds.table, groupop.DictionaryKey(d.ID()), append([]byte{status}, d.Encoded()...))
 }
 
 func (ds *Dictionaries) retireScopes(concerns func(scope string) bool) {

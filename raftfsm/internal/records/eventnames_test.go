@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -24,8 +25,8 @@ func TestEventNamesSpareACollectionThatExpiresWhileItIsPrepared(t *testing.T) {
 
 	attempt := AttemptOf(1, 1)
 	names := op.XXHash.AttachNames(op.EventNames{Key: key, Changed: true}, 0)
-	Do(t, f, 2, op.Prepare{Attempt: attempt, Ops: []op.Op{names, push, op.Expire{Key: key}}})
-	Do(t, f, 20, op.Finish{Attempt: attempt, Commit: true})
+	Do(t, f, 2, txnop.Prepare{Attempt: attempt, Ops: []op.Op{names, push, op.Expire{Key: key}}})
+	Do(t, f, 20, txnop.Finish{Attempt: attempt, Commit: true})
 	SweepAll(t, f)
 
 	for i := range elements {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -30,7 +31,7 @@ func TestOnlyHashesWithExpiringFieldsAreIndexed(t *testing.T) {
 	settings.DensePages = true
 	settings.Routine = true
 	settings.Compact = true
-	Do(t, f, 1000, op.Configure{Settings: settings})
+	Do(t, f, 1000, groupop.Configure{Settings: settings})
 	random := rand.New(rand.NewPCG(1, 2))
 	for step := range 300 {
 		Do(t, f, 1000, writes[random.IntN(len(writes))])

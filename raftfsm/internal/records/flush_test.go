@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/raftfsm/internal/flushmark"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
@@ -58,7 +60,7 @@ func TestReplicasRemoveFlushedKeysInOneOrder(t *testing.T) {
 	Do(t, f, 1, FlushOf(1<<2, 0))
 	for i := 0; f.SweepDue(0); i++ {
 		other := Restored(t, Persist(t, TakeSnapshot(t, f)))
-		entry := EntryOf(1, nil, Set(fmt.Sprintf("@db2:{tag}%d", 1+3*i), "new"), op.Sweep{Limit: 150})
+		entry := EntryOf(1, nil, Set(fmt.Sprintf("@db2:{tag}%d", 1+3*i), "new"), groupop.Sweep{Limit: 150})
 		ApplyEntry(t, f, entry)
 		ApplyEntry(t, other, entry)
 		if f.Mark() != other.Mark() {
@@ -80,7 +82,7 @@ func TestSweepOfASmallDatabaseIsShort(t *testing.T) {
 		Do(t, f, 1, writes...)
 	}
 	Do(t, f, 1, FlushOf(1<<1, 100))
-	if got := Do(t, f, 1, op.Sweep{Limit: 100})[0].Number; got != 100 {
+	if got := Do(t, f, 1, groupop.Sweep{Limit: 100})[0].Number; got != 100 {
 		t.Errorf("the sweep reports %d steps, want 100, so that the next one follows", got)
 	}
 	got := 0
@@ -137,22 +139,22 @@ func TestFlushedKeysStayAbsentInBothHalvesOfASplit(t *testing.T) {
 		t.Fatal(err)
 	}
 	child := Restored(t, Persist(t, captured))
-	split := op.Split{Change: 7, Child: 5, Slots: []op.SlotRun{{First: op.Slots / 2, Last: op.Slots - 1}}}
+	split := groupop.Split{Change: 7, Child: 5, Slots: []groupop.SlotRun{{First: op.Slots / 2, Last: op.Slots - 1}}}
 	for _, o := range []op.Write{FlushOf(AllDatabases, 0), Set("k1", "new"), split} {
 		entry := EntryOf(1, nil, o)
 		ApplyEntry(t, parent, entry)
-		Do(t, child, 1, op.Inherit{After: at, Index: parent.Applied(), Entry: entry})
+		Do(t, child, 1, groupop.Inherit{After: at, Index: parent.Applied(), Entry: entry})
 		at = parent.Applied()
 	}
 	if res := Do(t, parent, 1, FlushOf(AllDatabases, 0))[0]; !res.Err.Is(op.ErrUnavailable) {
 		t.Errorf("a flush of slots that have moved: %+v, want a refusal", res)
 	}
-	Do(t, parent, 1, op.EndSplit{Change: 7, Gone: true})
+	Do(t, parent, 1, groupop.EndSplit{Change: 7, Gone: true})
 	var keys []string
 	records := 0
 	for _, f := range []*raftfsm.FSM{parent, child} {
 		for f.Shedding() {
-			Do(t, f, 1, op.Sweep{Limit: 1})
+			Do(t, f, 1, groupop.Sweep{Limit: 1})
 		}
 		snapshot := Persist(t, TakeSnapshot(t, f))
 		keys = append(keys, BackedUp(t, snapshot)...)
@@ -170,10 +172,10 @@ func TestFlushDoesNotHideTheRecordsOfALaterRestore(t *testing.T) {
 	f := Flushable(1<<30, rule.StringsLRU)
 	Fill(t, f, 10, 1)
 	Do(t, f, 1, FlushOf(AllDatabases, 0), Refill(9, "restored", "v"))
-	if res := Do(t, f, 1, op.Suspend{Restore: 9, Blank: true})[0]; res.Unmet {
+	if res := Do(t, f, 1, groupop.Suspend{Restore: 9, Blank: true})[0]; res.Unmet {
 		t.Fatalf("a flushed group is not blank: %+v", res)
 	}
-	Do(t, f, 1, op.EndRestore{Restore: 9, Done: true})
+	Do(t, f, 1, groupop.EndRestore{Restore: 9, Done: true})
 	if got := Scanned(Restored(t, Persist(t, TakeSnapshot(t, f)))); !slices.Equal(got, []string{"restored"}) {
 		t.Errorf("got %q, want the restored key", got)
 	}
@@ -233,12 +235,12 @@ func TestAFlushFreesAllFormats(t *testing.T) {
 			t.Errorf("write %d after the flush: %+v, want the length 1", i, res)
 		}
 	}
-	batch := Do(t, f, 1000, op.Series{Ops: []op.Op{push("batch", 5), push("batch", 5), push("batch", 5)}})[0]
+	batch := Do(t, f, 1000, txnop.Series{Ops: []op.Op{push("batch", 5), push("batch", 5), push("batch", 5)}})[0]
 	if last := batch.Results[2]; last.Number != 3 {
 		t.Errorf("a batch after the flush: %+v, want the length 3", last)
 	}
 	for range 10 {
-		Do(t, f, 1001, op.Sweep{Limit: 512})
+		Do(t, f, 1001, groupop.Sweep{Limit: 512})
 	}
 	if stats := f.Stats(); stats.Keys != 4 || stats.Bytes > 600 {
 		t.Errorf("%d keys and %d bytes are left, want the four new ones", stats.Keys, stats.Bytes)

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm/internal/flushmark"
 )
@@ -15,7 +16,7 @@ func indexGroupRecord(t *Table, r lru.Ref, sign int64) {
 	switch {
 	case string(r.Key) == clockKey && sign > 0: // it is never removed
 		_, _ = binary.Decode(r.Value, binary.BigEndian, &t.clock.stored) // Clock.Set has encoded it
-	case op.IsDictionary(r.Key) && len(r.Value) > 0:
+	case groupop.IsDictionary(r.Key) && len(r.Value) > 0:
 		t.dictionaries.index(r.Key, r.Value, sign)
 	}
 }
@@ -27,7 +28,9 @@ func putGroupRecord(t *Table, key, value []byte) {
 }
 
 // DescribesOthers reports whether a key is the mark of a flush, or a dictionary. These mean nothing without the other records.
-func DescribesOthers(key []byte) bool { return string(key) == flushmark.Key || op.IsDictionary(key) }
+func DescribesOthers(key []byte) bool {
+	return string(key) == flushmark.Key || groupop.IsDictionary(key)
+}
 
 // GroupRecords returns copies of the records that each group has, whatever slots it serves. It leaves out those that describe others.
 func GroupRecords(t *Table) (records []lru.Ref) {

@@ -17,7 +17,7 @@ var (
 	eventOfExpiredFields = []byte("hhexpired")
 )
 
-// Names are the keyspace events of the running operation, if it changes its key. See op.AttachSeriesNames.
+// Names are the keyspace events of the running operation, if it changes its key. See txnop.AttachSeriesNames.
 type Names struct {
 	table         *Table
 	namesKey      []byte

@@ -9,7 +9,7 @@ import (
 	"github.com/ringraft/ringraft/lru"
 )
 
-// A piece is a part of a staged write, a prefix lock, or a list of keys that the holder of such a lock deletes. See op.LockPrefixes.
+// A piece is a part of a staged write, a prefix lock, or a list of keys that the holder of such a lock deletes. See txnop.LockPrefixes.
 
 // PrefixLocks are the decoded records of the locks.
 type PrefixLocks struct {

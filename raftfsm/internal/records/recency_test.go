@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/recency"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
@@ -26,7 +27,7 @@ func TestAllBytesOfACollectionFollowItsUse(t *testing.T) {
 		},
 	} {
 		f := NewFSM()
-		Do(t, f, 1000, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 4 << 20, Eviction: op.Eviction(rule.AllKeysLRU)})})
+		Do(t, f, 1000, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 4 << 20, Eviction: op.Eviction(rule.AllKeysLRU)})})
 		for i := range 200 {
 			Do(t, f, 1000, field(fmt.Sprint(i), strings.Repeat("x", 1000)))
 		}
@@ -61,7 +62,7 @@ func TestAllBytesOfACollectionFollowItsUse(t *testing.T) {
 // newFSMWithPages has 2,000 strings without a deadline, written over 20 seconds.
 func newFSMWithPages(t *testing.T, policy rule.Policy) *raftfsm.FSM {
 	f := NewFSM()
-	Do(t, f, 1000, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 8 << 20, Eviction: op.Eviction(policy)})})
+	Do(t, f, 1000, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 8 << 20, Eviction: op.Eviction(policy)})})
 	for i := range int64(2000) {
 		Do(t, f, 1000+10*i, Set(fmt.Sprint("page", i), strings.Repeat("x", 100)))
 	}
@@ -92,7 +93,7 @@ func TestAChangeOfThePolicyIsNoUse(t *testing.T) {
 	if before.Persistent != before.Bytes() {
 		t.Errorf("the default policy spares %d of %d bytes", before.Persistent, before.Bytes())
 	}
-	Do(t, f, 30_000, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 8 << 20, Eviction: op.Eviction(rule.AllKeysLRU)})})
+	Do(t, f, 30_000, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 8 << 20, Eviction: op.Eviction(rule.AllKeysLRU)})})
 	for f.State().Records().Order().ClassifySome() {
 	}
 	if got := f.Recency().Group; got.Undated != (recency.Use{Time: 30_000, Bytes: before.Bytes()}) || got.Persistent != 0 {

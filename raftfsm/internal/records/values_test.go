@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -28,7 +29,7 @@ func answersOf(t *testing.T, f *raftfsm.FSM, other []byte) map[string][]byte {
 	scan := op.Scan{Cursor: op.ScanCursor(op.XXHash.SlotOf(key), nil), Last: op.XXHash.SlotOf(key), Prefix: key, Limit: 10, Values: true}
 	answers["scan"] = Read(f, scan, 0, nil).Items[0].Value
 	refused := op.Set{Key: key, Value: other, Cond: op.Cond{Kind: op.CondAbsent, Show: true}}
-	results := Do(t, f, 0, refused, op.Txn{Then: []op.Op{op.Get{Key: key}, op.Set{Key: key, Value: other}, op.Get{Key: key}}})
+	results := Do(t, f, 0, refused, txnop.Txn{Then: []op.Op{op.Get{Key: key}, op.Set{Key: key, Value: other}, op.Get{Key: key}}})
 	answers["refused set"], answers["get in a transaction, before a set"] = results[0].Value, results[1].Results[0].Value
 	if got := results[1].Results[2].Value; !bytes.Equal(got, other) {
 		t.Fatalf("a get in a transaction, behind a set: %.20q", got)

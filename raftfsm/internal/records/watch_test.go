@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -18,7 +19,7 @@ func TestAWatchEndsWhenSomethingIsCreated(t *testing.T) {
 	}{
 		{"set and deleted", []op.Write{Set(string(key), "v"), op.Delete{Key: key}}, false},
 		{"created by an addition", []op.Write{op.Add{Key: key, Delta: 1}}, false},
-		{"created in a transaction", []op.Write{op.Txn{Then: []op.Op{Set(string(key), "v")}}}, false},
+		{"created in a transaction", []op.Write{txnop.Txn{Then: []op.Op{Set(string(key), "v")}}}, false},
 		{"deleted where nothing stands", []op.Write{op.Delete{Key: key}}, true},
 		{"another key of the slot", []op.Write{Set("{tag}other", "v"), op.Delete{Key: []byte("{tag}other")}}, true},
 	} {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/allocs"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/snapshot"
@@ -88,7 +89,7 @@ func TestASnapshotGivesUpBeyondItsBound(t *testing.T) {
 			writes := 0
 			s := Sink{OnWrite: func() {
 				if writes == atWrite {
-					Do(t, f, 0, op.Txn{Then: deletes[1:]})
+					Do(t, f, 0, txnop.Txn{Then: deletes[1:]})
 				}
 				writes++
 			}}

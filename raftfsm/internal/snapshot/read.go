@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm/internal/flushmark"
@@ -53,7 +54,7 @@ func Read(source io.Reader, visit func(slot uint16, records []op.Adopted) error)
 			return err
 		}
 		contents.LastVersion = max(contents.LastVersion, b.Version)
-		stored = slices.DeleteFunc(stored, func(rec lru.Ref) bool { return op.IsDictionary(rec.Key) })
+		stored = slices.DeleteFunc(stored, func(rec lru.Ref) bool { return groupop.IsDictionary(rec.Key) })
 		contents.Records += uint64(len(stored))
 		for _, rec := range stored {
 			contents.Slots[b.Slot] += lru.Cost(len(rec.Key), len(rec.Value))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -14,7 +15,7 @@ func TestReadChecksAllOfASnapshot(t *testing.T) {
 	f, a := Limited(1<<20), AttemptOf(1, 1)
 	a.Deadline = 2000
 	Run(t, f, 1000, op.Command{Session: Open(t, f, 1000), Sequence: 1, Op: Set("k", "1")})
-	if res := Do(t, f, 1000, op.Prepare{Attempt: a, Ops: []op.Op{Set("a", "1")}})[0]; res.Err != nil {
+	if res := Do(t, f, 1000, txnop.Prepare{Attempt: a, Ops: []op.Op{Set("a", "1")}})[0]; res.Err != nil {
 		t.Fatal(res.Err)
 	}
 	whole := Persist(t, TakeSnapshot(t, f))

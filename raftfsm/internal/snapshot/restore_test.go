@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/snapfile"
@@ -190,7 +191,7 @@ func TestCountsOutliveARestore(t *testing.T) {
 	t.Parallel()
 	f := Limited(100)
 	Do(t, f, 0, Set("a", "1"), Set("b", "1"), op.Expire{Key: []byte("b"), TTL: 5})
-	Do(t, f, 5, op.Sweep{Limit: 1})
+	Do(t, f, 5, groupop.Sweep{Limit: 1})
 	if err := Restore(f, SmallSnapshot(t)); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/internal/sys/gather"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
@@ -42,7 +43,7 @@ func TestSnapshotIsOfItsMoment(t *testing.T) {
 		for i := writes % 3; i < 400; i += 3 {
 			ApplyEntry(t, f, EntryOf(5, [][]byte{fmt.Appendf(nil, "k%d", i)}, changes[(writes+i)%len(changes)](i)))
 		}
-		Do(t, f, 5, op.Sweep{Limit: 1}, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 300_000 - int64(writes)})})
+		Do(t, f, 5, groupop.Sweep{Limit: 1}, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 300_000 - int64(writes)})})
 		writes++
 	}}
 	snap := TakeSnapshot(t, f)
@@ -95,8 +96,8 @@ func TestPiecesAreOfTheSnapshotsMoment(t *testing.T) {
 					op.Set{Key: key, Value: bytes.Repeat([]byte("n"), rapid.SampledFrom([]int{0, 500, 600, 20_000}).Draw(t, "length"))},
 					op.Delete{Key: key},
 					op.Expire{Key: key, TTL: 50},
-					op.Sweep{Limit: 3},
-					op.Configure{Settings: Current(op.GroupSettings{MaxBytes: rapid.Int64Range(60_000, 200_000).Draw(t, "limit"), Epoch: uint64(now)})},
+					groupop.Sweep{Limit: 3},
+					groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: rapid.Int64Range(60_000, 200_000).Draw(t, "limit"), Epoch: uint64(now)})},
 				}).Draw(t, "operation"))
 			}
 			ApplyEntry(t, f, EntryOf(now, rapid.SliceOfN(anyKey, 0, 9).Draw(t, "touches"), ops...))

@@ -1,6 +1,10 @@
 package state
 
-import "github.com/ringraft/ringraft/internal/op"
+import (
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
+)
 
 // entry describes the entry that is being applied.
 type entry struct {
@@ -37,7 +41,7 @@ func (s *State) Apply(index uint64, e *op.Entry, commands []op.Command, turn fun
 		c := &commands[i]
 		s.entry.position = i
 		s.Pause()
-		if _, series := c.Op.(op.Series); !series { // it pauses for each of its keys
+		if _, series := c.Op.(txnop.Series); !series { // it pauses for each of its keys
 			s.entry.since += max(c.Op.(op.Write).NumSlots()-1, 0)
 		}
 		if i == warm {
@@ -77,7 +81,7 @@ func (s *State) run(o op.Op) op.Result {
 	return s.applyWrite(o)
 }
 
-// ApplyStaged applies the operation of an [op.Staged].
+// ApplyStaged applies the operation of an [txnop.Staged].
 func (s *State) ApplyStaged(o op.Write) op.Result {
 	if err := s.records.Owned().Misses(s.records.Hash(), o); err != nil {
 		return op.Fail(err)
@@ -93,15 +97,15 @@ func (s *State) refusalOf(o op.Op) *op.Error {
 			return op.Locked(key)
 		}
 	}
-	return op.CheckDictionaries(s, o)
+	return txnop.CheckDictionaries(s, o)
 }
 
 // applyWrite applies an operation, and notes the keys that it has used without a change.
 func (s *State) applyWrite(o op.Op) op.Result {
 	stamp := s.records.Cache().Stamp()
-	res := op.ApplyWrite(s, o.(op.Write))
-	s.records.Hash().EachUse(o, &res, func(key []byte) { s.records.Order().NoteRead(key, stamp) })
+	res := txnop.ApplyWrite(s, o.(op.Write))
+	txnop.EachUse(s.records.Hash(), o, &res, func(key []byte) { s.records.Order().NoteRead(key, stamp) })
 	return res
 }
 
-func (s *State) Decode(b []byte) (op.Op, error) { return op.Decode(b) }
+func (s *State) Decode(b []byte) (op.Op, error) { return opcodec.Decode(b) }

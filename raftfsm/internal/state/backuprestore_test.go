@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
@@ -51,11 +52,11 @@ func TestRestoreIsSeenAtItsEnd(t *testing.T) {
 		}
 		expect("old", "1", true)
 		expect("new", "", false)
-		if res := Do(t, f, 1003, op.Suspend{Restore: 9, Blank: true})[0]; !res.Unmet || !res.Found {
+		if res := Do(t, f, 1003, groupop.Suspend{Restore: 9, Blank: true})[0]; !res.Unmet || !res.Found {
 			t.Fatalf("records would be lost: %+v", res)
 		}
 		for range 2 {
-			if res := Do(t, f, 1003, op.Suspend{Restore: 9})[0]; res.Err != nil || res.Unmet {
+			if res := Do(t, f, 1003, groupop.Suspend{Restore: 9})[0]; res.Err != nil || res.Unmet {
 				t.Fatalf("%+v", res)
 			}
 		}
@@ -63,9 +64,9 @@ func TestRestoreIsSeenAtItsEnd(t *testing.T) {
 		if res := Do(t, f, 1003, Set("old", "x"))[0]; !res.Err.Is(op.ErrUnavailable) || !Get(f, "new", 1003).Err.Is(op.ErrUnavailable) {
 			t.Fatalf("a suspended group answers: %+v", res)
 		}
-		Do(t, f, 1004, op.EndRestore{Restore: 9, Done: done})
+		Do(t, f, 1004, groupop.EndRestore{Restore: 9, Done: done})
 		Do(t, f, 1004, Refill(9, "new", "too late"))
-		Do(t, f, 1004, op.EndRestore{Restore: 9, Done: done})
+		Do(t, f, 1004, groupop.EndRestore{Restore: 9, Done: done})
 		again("restart afterwards")
 		if !done {
 			expect("old", "1", true)
@@ -78,7 +79,7 @@ func TestRestoreIsSeenAtItsEnd(t *testing.T) {
 		if res := expect("both", "2", true); res.Version != 7 {
 			t.Fatalf("the version is %d, want that of the backup", res.Version)
 		}
-		if res := Do(t, f, 1005, Set("both", "3"))[0]; res.Version <= max(7, before[1].Version)+1<<op.EraBits-8 {
+		if res := Do(t, f, 1005, Set("both", "3"))[0]; res.Version <= max(7, before[1].Version)+1<<groupop.EraBits-8 {
 			t.Fatalf("version %d may have been given out before", res.Version)
 		}
 		if res := Run(t, f, 1005, counted); res.Number != 1 {
@@ -99,8 +100,8 @@ func TestReplacedRecordsCountWhileTheyAreSaved(t *testing.T) {
 	Do(t, f, 1000, op.Set{Key: []byte("old"), Value: make([]byte, 1<<20)})
 	before := f.MemoryHeld()
 	saved := TakeSnapshot(t, f)
-	Do(t, f, 1000, op.Suspend{Restore: 9})
-	Do(t, f, 1000, op.EndRestore{Restore: 9, Done: true})
+	Do(t, f, 1000, groupop.Suspend{Restore: 9})
+	Do(t, f, 1000, groupop.EndRestore{Restore: 9, Done: true})
 	if held := f.MemoryHeld(); held < before {
 		t.Errorf("%d bytes are held while the old records are saved, before it was %d", held, before)
 	}

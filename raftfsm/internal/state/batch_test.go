@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -17,7 +19,7 @@ func TestEachChangeOfABatchHasAVersionAndAnEvent(t *testing.T) {
 	f := raftfsm.New(raftfsm.Config{Settings: WithCompact(true)})
 	created := Do(t, f, 1, Element("s", "sadd a"), op.Expire{Key: []byte("s"), TTL: 99})[1].Version
 	stamp, cursor := f.State().Records().Cache().Stamp(), op.Cursor{Index: f.Applied() + 1}
-	var series op.Series
+	var series txnop.Series
 	for _, member := range []string{"a", "b", "b", "c", "a"} {
 		series.Ops = append(series.Ops, Element("s", "sadd", member))
 	}
@@ -46,8 +48,8 @@ func TestEachChangeOfABatchHasAVersionAndAnEvent(t *testing.T) {
 
 func TestABatchKeepsTheLimitsOfASeries(t *testing.T) {
 	t.Parallel()
-	f, value := raftfsm.New(raftfsm.Config{Settings: WithCompact(true)}), strings.Repeat("v", op.SeriesAnswer/4-100)
-	var pushes, pops op.Series
+	f, value := raftfsm.New(raftfsm.Config{Settings: WithCompact(true)}), strings.Repeat("v", txnop.SeriesAnswer/4-100)
+	var pushes, pops txnop.Series
 	for range 100 {
 		pushes.Ops = append(pushes.Ops, Element("l", "rpush", value))
 		pops.Ops = append(pops.Ops, Element("l", "lpop"))
@@ -64,9 +66,9 @@ func TestABatchKeepsTheLimitsOfASeries(t *testing.T) {
 func TestEventsOfABatchHaveTheirDeadlineInWallTime(t *testing.T) {
 	t.Parallel()
 	f := raftfsm.New(raftfsm.Config{Settings: WithCompact(true)})
-	Do(t, f, 1, op.SetClock{Epoch: 1, WallOffset: 5000}, Element("s", "sadd a"), op.Expire{Key: []byte("s"), TTL: 99})
+	Do(t, f, 1, groupop.SetClock{Epoch: 1, WallOffset: 5000}, Element("s", "sadd a"), op.Expire{Key: []byte("s"), TTL: 99})
 	cursor := op.Cursor{Index: f.Applied() + 1}
-	Do(t, f, 2, op.Series{Ops: []op.Op{Element("s", "sadd b"), Element("s", "sadd c"), Element("s", "sadd d")}})
+	Do(t, f, 2, txnop.Series{Ops: []op.Op{Element("s", "sadd b"), Element("s", "sadd c"), Element("s", "sadd d")}})
 	page := f.State().Records().Observers().Feed().Events(op.Follow{From: cursor, Key: []byte("s"), Limit: 9})
 	events, err := op.DecodeEvents(page.Encoded)
 	if err != nil || len(events) != 3 {

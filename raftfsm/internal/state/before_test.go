@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -84,10 +85,10 @@ func stateOfBefore(t Failer) *raftfsm.FSM {
 		op.Add{Key: attached("o", "ticket"), Delta: 3}, Set(string(attached("?", "of a letter that nobody knows")), "?"),
 		op.OpenSession{TTL: op.MinSessionTTL, Owner: 7}, op.OpenSession{TTL: op.MinSessionTTL})
 	Run(t, f, 1001, op.Command{Session: 1, Sequence: 2, Op: Set("c", "in a session")})
-	Run(t, f, 1001, op.Command{Session: 1, Sequence: 3, Op: op.Txn{Then: []op.Op{op.Get{Key: []byte("c")}}}})
+	Run(t, f, 1001, op.Command{Session: 1, Sequence: 3, Op: txnop.Txn{Then: []op.Op{op.Get{Key: []byte("c")}}}})
 	Do(t, f, 1002,
-		op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{Set("d", "prepared"), op.Delete{Key: []byte("c")}}},
-		op.Prepare{Attempt: AttemptOf(2, 1), Ops: []op.Op{Set("e", "finished")}}, op.Finish{Attempt: AttemptOf(2, 1), Commit: true},
-		op.Decide{Attempt: AttemptOf(3, 1), Commit: true, Ops: []op.Op{Set("g", "home")}, Participants: []uint16{9}}, op.Decide{Attempt: AttemptOf(4, 1)})
+		txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{Set("d", "prepared"), op.Delete{Key: []byte("c")}}},
+		txnop.Prepare{Attempt: AttemptOf(2, 1), Ops: []op.Op{Set("e", "finished")}}, txnop.Finish{Attempt: AttemptOf(2, 1), Commit: true},
+		txnop.Decide{Attempt: AttemptOf(3, 1), Commit: true, Ops: []op.Op{Set("g", "home")}, Participants: []uint16{9}}, txnop.Decide{Attempt: AttemptOf(4, 1)})
 	return f
 }

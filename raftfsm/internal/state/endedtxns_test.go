@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
@@ -30,7 +32,7 @@ func endMany(t *testing.T, f *raftfsm.FSM, now int64, first, n int) {
 		var ended op.EndTxns
 		for range min(n, op.MaxEndedTxns) {
 			e := endedOf(first, op.Committed)
-			ops = append(ops, op.Decide{Attempt: op.Attempt{ID: e.ID, Home: e.Home, Deadline: now + op.TxnPatience}, Commit: true, Participants: []uint16{9}})
+			ops = append(ops, txnop.Decide{Attempt: op.Attempt{ID: e.ID, Home: e.Home, Deadline: now + op.TxnPatience}, Commit: true, Participants: []uint16{9}})
 			ended.Txns = append(ended.Txns, e)
 			first++
 		}
@@ -44,7 +46,7 @@ func endMany(t *testing.T, f *raftfsm.FSM, now int64, first, n int) {
 }
 
 func outcome(f *raftfsm.FSM, n int) op.Outcome {
-	return op.Outcome(Read(f, op.GetTxn{ID: endedOf(n, 0).ID, Home: 7}, 0, nil).Number)
+	return op.Outcome(Read(f, txnop.GetTxn{ID: endedOf(n, 0).ID, Home: 7}, 0, nil).Number)
 }
 
 // TestEndedTransactionsAreRememberedAsLongAsClientsAsk: more of them than a group keeps decisions. Snapshots have them.
@@ -71,7 +73,7 @@ func TestEndedTransactionsAreRememberedAsLongAsClientsAsk(t *testing.T) {
 	if f.SweepDue(end-1) || !f.SweepDue(end) {
 		t.Error("the others are not swept after an hour")
 	}
-	for Do(t, f, end, op.Sweep{Limit: 4096})[0].Number > 0 {
+	for Do(t, f, end, groupop.Sweep{Limit: 4096})[0].Number > 0 {
 	}
 	if got := f.State().Txns().Bytes() / txns.EndedCost; got != 2 {
 		t.Errorf("after an hour %d transactions are left, want 2", got)
@@ -113,10 +115,10 @@ func TestADividedGroupEndsWhatTheOtherCarriesOut(t *testing.T) {
 			t.Errorf("%s: moved %v, want %v", when, got, want)
 		}
 	}
-	Do(t, f, 1000, op.Decide{Attempt: a, Commit: true, Participants: []uint16{9}})
-	Do(t, f, 1000, op.Split{Change: 1, Child: 5, Slots: []op.SlotRun{{First: 0, Last: 8}}})
+	Do(t, f, 1000, txnop.Decide{Attempt: a, Commit: true, Participants: []uint16{9}})
+	Do(t, f, 1000, groupop.Split{Change: 1, Child: 5, Slots: []groupop.SlotRun{{First: 0, Last: 8}}})
 	wantMoved("while the group may get the slots back", false)
-	Do(t, f, 1000, op.EndSplit{Change: 1, Gone: true})
+	Do(t, f, 1000, groupop.EndSplit{Change: 1, Gone: true})
 	wantMoved("after the split", true)
 	if res := Do(t, f, 1000, op.EndTxns{Txns: []op.EndedTxn{e}})[0]; res.Err != nil {
 		t.Error(res.Err)

@@ -11,6 +11,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -21,14 +23,14 @@ func restoreInto(t Failer, f *raftfsm.FSM, backup []byte, restore uint64, now in
 	if _, err := raftfsm.Read(bytes.NewReader(backup), func(slot uint16, records []op.Adopted) error {
 		records = slices.DeleteFunc(records, func(r op.Adopted) bool { return !op.KindOf(r.Key).Has(op.Restorable) })
 		if len(records) > 0 {
-			Do(t, f, now, op.Refill{Restore: restore, Adopt: op.Adopt{OnSlot: slot, Records: records}})
+			Do(t, f, now, groupop.Refill{Restore: restore, Adopt: groupop.Adopt{OnSlot: slot, Records: records}})
 		}
 		return nil
 	}); err != nil {
 		t.Fatalf("%v", err)
 	}
-	Do(t, f, now, op.Suspend{Restore: restore})
-	Do(t, f, now, op.EndRestore{Restore: restore, Done: true, FreshIDs: true})
+	Do(t, f, now, groupop.Suspend{Restore: restore})
+	Do(t, f, now, groupop.EndRestore{Restore: restore, Done: true, FreshIDs: true})
 }
 
 // revived returns the group that goes on from a replica with this snapshot.
@@ -67,7 +69,7 @@ func TestNoIDIsGivenOutTwice(t *testing.T) {
 			push := QueueCommand("push", collection.PushArgs(0), (&collection.Job{Body: []byte("x")}).Append(nil))
 			push.Time = at
 			body := fmt.Sprint("event ", len(given))
-			res := Do(t, f, now, Set("k", "v"), Emit("k", []byte(body), op.MaxKeep), xadd, push)
+			res := Do(t, f, now, Set("k", "v"), Emit("k", []byte(body), outboxop.MaxKeep), xadd, push)
 			jobs, err := res[3].Elements()
 			if err != nil || res[2].Err != nil {
 				t.Fatalf("%v, %v", err, res[2].Err)
@@ -104,7 +106,7 @@ func TestNoIDIsGivenOutTwice(t *testing.T) {
 			if got := allEvents(t, f, now); !slices.Equal(got, events) {
 				t.Fatalf("the events are %q, want %q", got, events)
 			}
-			if got := Read(f, op.ShowOutbox{Outbox: Orders, Last: op.Slots - 1}, now, nil).Number; got != int64(len(events)) {
+			if got := Read(f, outboxop.ShowOutbox{Outbox: Orders, Last: op.Slots - 1}, now, nil).Number; got != int64(len(events)) {
 				t.Fatalf("the outbox shows %d events, want %d", got, len(events))
 			}
 		}
@@ -143,8 +145,8 @@ func TestJobNumbersDifferAfterSeriesOfRestores(t *testing.T) {
 func allEvents(t Failer, f *raftfsm.FSM, now int64) (bodies []string) {
 	t.Helper()
 	slot := op.XXHash.SlotOf([]byte("k"))
-	for ask := (op.ReadEvents{Outbox: Orders, First: slot, Last: slot, From: slot, Limit: 2}); ; {
-		parts, err := op.DecodeEventParts(Read(f, ask, now, nil).Detail)
+	for ask := (outboxop.ReadEvents{Outbox: Orders, First: slot, Last: slot, From: slot, Limit: 2}); ; {
+		parts, err := outboxop.DecodeEventParts(Read(f, ask, now, nil).Detail)
 		if err != nil || len(parts) == 0 {
 			return bodies
 		}
@@ -174,7 +176,7 @@ func TestTheFloorIsHigherThanAllKnownVersionsWhateverTheClockSays(t *testing.T) 
 	t.Parallel()
 	const known = 1_800_000_000_000_000
 	for _, now := range []int64{0, known / 1000, known/1000 + 1, 1 << 60} {
-		if floor := op.FloorAbove(known, now); floor <= known || floor >= 1<<53 {
+		if floor := groupop.FloorAbove(known, now); floor <= known || floor >= 1<<53 {
 			t.Errorf("at %d, the floor is %d", now, floor)
 		}
 	}

@@ -3,6 +3,8 @@ package state
 import (
 	"github.com/ringraft/ringraft/internal/data/compressed"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/raftfsm/internal/observe"
@@ -57,7 +59,7 @@ func (g *groupOps) countKeys(databases database.Set) []int64 {
 }
 
 // Split takes slots away. In the child, it takes those that the parent keeps.
-func (g *groupOps) Split(o op.Split) bool {
+func (g *groupOps) Split(o groupop.Split) bool {
 	owned := g.records.Owned()
 	if owned.Open != 0 || o.Change <= owned.Split || g.txns.NumLocked() > 0 {
 		return false
@@ -73,7 +75,7 @@ func (g *groupOps) Split(o op.Split) bool {
 }
 
 // EndSplit decides what becomes of the slots that a split has taken away.
-func (g *groupOps) EndSplit(o op.EndSplit) {
+func (g *groupOps) EndSplit(o groupop.EndSplit) {
 	owned := g.records.Owned()
 	if owned.Open == 0 || owned.Split != o.Change {
 		return
@@ -85,7 +87,7 @@ func (g *groupOps) EndSplit(o op.EndSplit) {
 }
 
 // SetClock reports whether the group has the LogOffset of o now.
-func (g *groupOps) SetClock(o op.SetClock) bool {
+func (g *groupOps) SetClock(o groupop.SetClock) bool {
 	now := g.records.Now()
 	next := g.records.Clock().Stored()
 	if o.Epoch >= next.Epoch {
@@ -99,7 +101,7 @@ func (g *groupOps) SetClock(o op.SetClock) bool {
 		next.LogOffset = o.LogOffset
 	case grows && !g.hasPendingRecords():
 		next.LogOffset = o.LogOffset
-		next.Fence = min(max(now, next.Fence), now-back+op.MaxLead+op.MaxTxnSkew) // no attempt under way has a later deadline
+		next.Fence = min(max(now, next.Fence), now-back+txnop.MaxLead+op.MaxTxnSkew) // no attempt under way has a later deadline
 		g.shift(-back, next.Fence)
 	}
 	g.records.Clock().Store(next)

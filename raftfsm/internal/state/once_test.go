@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/sessions"
@@ -31,17 +33,17 @@ func TestRepeatsGetTheFirstAnswer(t *testing.T) {
 		"an expire":             op.Expire{Key: []byte("k"), TTL: 99},
 		"many sets":             op.MSet{Pairs: []op.Pair{{Key: []byte("k"), Value: []byte("v")}, {Key: []byte("new")}}},
 		"many deletes":          op.MDelete{Keys: [][]byte{[]byte("k"), []byte("new")}},
-		"a transaction": op.Txn{
+		"a transaction": txnop.Txn{
 			Compares: []op.Compare{{Key: []byte("k"), Cond: op.Cond{Kind: op.CondVersion, Version: 1}}},
 			Then:     []op.Op{op.Get{Key: []byte("k")}, Set("k", "w"), Incr("n")},
 		},
-		"an unmet compare":       op.Txn{Compares: []op.Compare{{Key: []byte("k"), Cond: op.Cond{Kind: op.CondAbsent, Show: true}}}, Then: []op.Op{Set("k", "w")}},
+		"an unmet compare":       txnop.Txn{Compares: []op.Compare{{Key: []byte("k"), Cond: op.Cond{Kind: op.CondAbsent, Show: true}}}, Then: []op.Op{Set("k", "w")}},
 		"an unmet condition":     op.Set{Key: []byte("k"), Value: []byte("w"), Cond: op.Cond{Kind: op.CondValue, Value: []byte("other"), Show: true}},
 		"a bound that was hit":   op.Add{Key: []byte("n"), Delta: -9, Min: new(int64)},
 		"a conflict":             Incr("k"),
 		"a record without room":  Set("large", strings.Repeat("v", int(limit))),
-		"a refused transaction":  op.Txn{Then: []op.Op{Set("new", "v"), Incr("k")}},
-		"a condition in a whole": op.Txn{Then: []op.Op{Set("new", "v"), op.Delete{Key: []byte("k"), Cond: op.Cond{Kind: op.CondAbsent}}}},
+		"a refused transaction":  txnop.Txn{Then: []op.Op{Set("new", "v"), Incr("k")}},
+		"a condition in a whole": txnop.Txn{Then: []op.Op{Set("new", "v"), op.Delete{Key: []byte("k"), Cond: op.Cond{Kind: op.CondAbsent}}}},
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
@@ -109,7 +111,7 @@ func TestRefusalsOfASession(t *testing.T) {
 		"a repeat renews it too":                  {[]step{{0, acked(1, 0)}, {end - 1, acked(1, 0)}}, step{2*end - 2, acked(2, 0)}, 0, ""},
 		"an ended session's repeat":               {[]step{{0, acked(1, 0)}}, step{end, acked(1, 0)}, op.KindSessionEnded, ""},
 		"an ended session stays ended":            {[]step{{end, acked(1, 0)}, {0, acked(1, 0)}}, step{0, acked(1, 0)}, op.KindSessionEnded, ""},
-		"ids are not given again":                 {[]step{{end, op.Command{Op: op.Sweep{Limit: 1}}}, {end, op.Command{Op: op.OpenSession{TTL: end}}}}, step{end, acked(1, 0)}, op.KindSessionEnded, ""},
+		"ids are not given again":                 {[]step{{end, op.Command{Op: groupop.Sweep{Limit: 1}}}, {end, op.Command{Op: op.OpenSession{TTL: end}}}}, step{end, acked(1, 0)}, op.KindSessionEnded, ""},
 		"a session that was closed":               {[]step{{0, acked(1, 0)}, {0, op.Command{Op: op.CloseSession{Session: 1}}}}, step{0, acked(1, 0)}, op.KindSessionEnded, "session"},
 		"another one was closed":                  {[]step{{0, op.Command{Op: op.OpenSession{TTL: end}}}, {0, op.Command{Op: op.CloseSession{Session: 2}}}}, step{0, acked(1, 0)}, 0, ""},
 		"sequence 0":                              {nil, step{0, acked(0, 0)}, op.KindInvalid, "sequence"},
@@ -240,7 +242,7 @@ func TestSweepRemovesEndedSessions(t *testing.T) {
 		if !f.SweepDue(step.time) && step.number > 0 {
 			t.Errorf("no sweep is due at %d", step.time)
 		}
-		res := Do(t, f, step.time, op.Sweep{Limit: step.limit})[0]
+		res := Do(t, f, step.time, groupop.Sweep{Limit: step.limit})[0]
 		if got := left(); res.Number != step.number || !slices.Equal(got, step.left) || f.SweepDue(0) != step.due {
 			t.Errorf("at %d: %d removed, %d left, due %v; want %d, %d, %v", step.time, res.Number, got, f.SweepDue(0), step.number, step.left, step.due)
 		}
@@ -352,7 +354,7 @@ func TestDigestTellsSessionsApart(t *testing.T) {
 	longer := op.Command{Op: op.OpenSession{TTL: 2 * op.MinSessionTTL}}
 	acknowledged := In(2, op.Delete{Key: []byte("a")})
 	acknowledged.Acknowledged = 2
-	sweep := op.Command{Op: op.Sweep{Limit: 9}}
+	sweep := op.Command{Op: groupop.Sweep{Limit: 9}}
 	type step struct {
 		time int64
 		op.Command
@@ -402,7 +404,7 @@ func TestAnswersInASnapshotAreOfItsMoment(t *testing.T) {
 	for _, c := range []op.Command{In(4, Incr("n")), In(50, Incr("n")), late, {Op: op.OpenSession{TTL: op.MinSessionTTL}}} {
 		Run(t, f, 5, c)
 	}
-	Do(t, f, op.MinSessionTTL, op.Sweep{Limit: 9})
+	Do(t, f, op.MinSessionTTL, groupop.Sweep{Limit: 9})
 	if got := Persist(t, snap); !bytes.Equal(got, want) {
 		t.Error("a snapshot written after sessions changed differs from one written before")
 	}

@@ -5,6 +5,10 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/rule"
@@ -28,10 +32,10 @@ func TestReplicasSweepTheSameRecordsAfterASplit(t *testing.T) {
 			t.Fatalf("after %T, one replica has %+v, the other %+v", o, f.Mark(), other.Mark())
 		}
 	}
-	both(op.Split{Change: 7, Child: 5, Slots: []op.SlotRun{{First: slot, Last: slot}}})
-	both(op.EndSplit{Change: 7, Gone: true})
+	both(groupop.Split{Change: 7, Child: 5, Slots: []groupop.SlotRun{{First: slot, Last: slot}}})
+	both(groupop.EndSplit{Change: 7, Gone: true})
 	for f.SweepDue(1) {
-		both(op.Sweep{Limit: 7})
+		both(groupop.Sweep{Limit: 7})
 	}
 }
 
@@ -44,8 +48,8 @@ func TestTheGroupsOwnRecordsEvictNothing(t *testing.T) {
 		f := raftfsm.New(raftfsm.Config{Settings: settings})
 		Fill(t, f, 2000, 1000)
 		settings.MaxBytes = f.Stats().Bytes
-		Do(t, f, 1, op.Configure{Settings: settings})
-		for _, o := range []op.Write{op.Hold{TTL: 200, Backup: 1}, op.Lead{}, op.Sweep{Limit: 100}} {
+		Do(t, f, 1, groupop.Configure{Settings: settings})
+		for _, o := range []op.Write{txnop.Hold{TTL: 200, Backup: 1}, lockop.Lead{}, groupop.Sweep{Limit: 100}} {
 			res := Do(t, f, 2, o)[0]
 			if keys := f.Stats().Keys; res.Err != nil || keys != 2000 {
 				t.Errorf("%v: %T leaves %d of 2000 keys, with the error %v", policy, o, keys, res.Err)
@@ -63,16 +67,16 @@ func TestKeysThatASplitHasMovedAreNotCounted(t *testing.T) {
 		}
 	}
 	Do(t, f, 1, FlushOf(1<<2, 0))
-	ten := op.KeyCount{Keys: 10, Expiring: 5}
-	Do(t, f, 1, op.Split{Change: 7, Child: 5, Slots: []op.SlotRun{{First: slot, Last: slot}}})
-	if s := f.Stats(); s.Keys != 30 || s.WithoutLeaving().Databases != (op.DatabaseCounts{ten}) {
+	ten := clusterop.KeyCount{Keys: 10, Expiring: 5}
+	Do(t, f, 1, groupop.Split{Change: 7, Child: 5, Slots: []groupop.SlotRun{{First: slot, Last: slot}}})
+	if s := f.Stats(); s.Keys != 30 || s.WithoutLeaving().Databases != (clusterop.DatabaseCounts{ten}) {
 		t.Errorf("during the split: %d keys, of which %v stay; want 30 and 10", s.Keys, s.WithoutLeaving().Databases)
 	}
-	Do(t, f, 1, op.EndSplit{Change: 7, Gone: true})
+	Do(t, f, 1, groupop.EndSplit{Change: 7, Gone: true})
 	for f.SweepDue(1) {
-		if s := f.Stats(); s.Keys != 10 || s.Expiring != 5 || s.Databases != (op.DatabaseCounts{ten}) {
+		if s := f.Stats(); s.Keys != 10 || s.Expiring != 5 || s.Databases != (clusterop.DatabaseCounts{ten}) {
 			t.Fatalf("%d keys, by database %v; want %v", s.Keys, s.Databases, ten)
 		}
-		Do(t, f, 1, op.Sweep{Limit: 7})
+		Do(t, f, 1, groupop.Sweep{Limit: 7})
 	}
 }

@@ -6,11 +6,13 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/prefixlock"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/raftfsm/internal/txns"
 )
 
-// prefixLockOps enforces prefix locks. While the record of a lock lives, only expiry and eviction change a key under it. See op.LockPrefixes.
+// prefixLockOps enforces prefix locks. While the record of a lock lives, only expiry and eviction change a key under it. See txnop.LockPrefixes.
 type prefixLockOps struct{ core }
 
 func covers(prefixes prefixlock.Prefixes, key []byte) bool {
@@ -50,7 +52,7 @@ func (p *prefixLockOps) lockedKeyOf(o op.Op) []byte {
 
 // prefixLockOn lets a reader pass until the commit of a lock is prepared.
 func (p *prefixLockOps) prefixLockOn(o op.Op, reader bool) []byte {
-	own := op.PrefixLockOf(o)
+	own := txnop.PrefixLockOf(o)
 	keys := p.records.Hash().Keys(o)
 	for _, l := range p.records.PrefixLocks().All() {
 		if bytes.Equal(l.Key, own) || !p.isHeld(l.Key) || reader && !p.txns.Locked(l.Key) {
@@ -65,7 +67,7 @@ func (p *prefixLockOps) prefixLockOn(o op.Op, reader bool) []byte {
 
 func onlyReads(o op.Op) bool {
 	reads := true
-	op.EachPart(o, func(part op.Op) { reads = reads && op.Has(part, op.ReadOnly) })
+	opcodec.EachPart(o, func(part op.Op) { reads = reads && op.Has(part, op.ReadOnly) })
 	return reads && o.Code() != op.CodeOnce
 }
 

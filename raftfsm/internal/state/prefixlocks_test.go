@@ -6,16 +6,18 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/prefixlock"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
-func lockOf(id uint64, prefix string) op.LockPrefixes {
-	return op.LockPrefixes{Slots: []uint16{3}, ID: id, Prefixes: [][]byte{[]byte(prefix)}}
+func lockOf(id uint64, prefix string) txnop.LockPrefixes {
+	return txnop.LockPrefixes{Slots: []uint16{3}, ID: id, Prefixes: [][]byte{[]byte(prefix)}}
 }
 
 // lockedShop returns a state in which "shop:" is locked, and the commit that deletes shop:1.
-func lockedShop(t *testing.T) (*raftfsm.FSM, op.Txn) {
+func lockedShop(t *testing.T) (*raftfsm.FSM, txnop.Txn) {
 	f := NewFSM()
 	lock := lockOf(1, "shop:")
 	list := op.Attach{Key: prefixlock.ListKey(lock.Key(), 0), Value: prefixlock.Append(nil, []byte("shop:1"))}
@@ -25,26 +27,26 @@ func lockedShop(t *testing.T) (*raftfsm.FSM, op.Txn) {
 		}
 	}
 	present := op.Cond{Kind: op.CondPresent}
-	return Reloaded(t, f), op.Txn{
+	return Reloaded(t, f), txnop.Txn{
 		Compares: []op.Compare{{Key: lock.Key(), Cond: present}, {Key: list.Key, Cond: present}},
 		Then:     []op.Op{op.Delete{Key: lock.Key()}, Set("shop:3", "v")},
 	}
 }
 
-func prepareOf(txn op.Txn) op.Prepare {
+func prepareOf(txn txnop.Txn) txnop.Prepare {
 	attempt := op.Attempt{ID: bytes.Repeat([]byte{1}, op.TxnIDSize), Number: 1, Deadline: 5000}
-	return op.Prepare{Attempt: attempt, Compares: txn.Compares, Ops: txn.Then}
+	return txnop.Prepare{Attempt: attempt, Compares: txn.Compares, Ops: txn.Then}
 }
 
 func TestAPrefixLockKeepsOutOnlyWritesUnderIt(t *testing.T) {
 	t.Parallel()
-	read := op.Txn{Then: []op.Op{op.Get{Key: []byte("shop:1")}}}
+	read := txnop.Txn{Then: []op.Op{op.Get{Key: []byte("shop:1")}}}
 	for name, tc := range map[string]struct {
 		write  op.Write
 		locked bool
 	}{
 		"new key":          {Set("shop:9", "v"), true},
-		"series":           {op.Series{Ops: []op.Op{Set("blog:1", "v"), op.Delete{Key: []byte("shop:2")}}}, true},
+		"series":           {txnop.Series{Ops: []op.Op{Set("blog:1", "v"), op.Delete{Key: []byte("shop:2")}}}, true},
 		"prepared read":    {prepareOf(read), true},
 		"narrower lock":    {lockOf(2, "shop:a"), true},
 		"wider lock":       {lockOf(2, ""), true},
@@ -63,16 +65,16 @@ func TestAPrefixLockKeepsOutOnlyWritesUnderIt(t *testing.T) {
 
 func TestOnlyItsCommitDeletesTheListedKeys(t *testing.T) {
 	t.Parallel()
-	renewal := op.LockPrefixes{Slots: []uint16{3}, ID: 1, Extend: true}
+	renewal := txnop.LockPrefixes{Slots: []uint16{3}, ID: 1, Extend: true}
 	for name, tc := range map[string]struct {
 		at      int64
 		event   op.Write
 		commits bool
 	}{
 		"renewal":           {5999, renewal, true},
-		"expiry":            {6000, op.Sweep{Limit: 100}, false},
-		"release":           {1001, op.LockPrefixes{Slots: []uint16{3}, ID: 1, Release: true}, false},
-		"split":             {1001, op.Split{Change: 9, Child: 2, Slots: []op.SlotRun{{First: 1, Last: 1}}}, false},
+		"expiry":            {6000, groupop.Sweep{Limit: 100}, false},
+		"release":           {1001, txnop.LockPrefixes{Slots: []uint16{3}, ID: 1, Release: true}, false},
+		"split":             {1001, groupop.Split{Change: 9, Child: 2, Slots: []groupop.SlotRun{{First: 1, Last: 1}}}, false},
 		"flush":             {1001, op.Flush{Slots: []uint16{3}, Databases: 1}, false},
 		"flush of a tenant": {1001, op.Flush{Slots: []uint16{3}, Databases: 2}, true},
 	} {
@@ -92,7 +94,7 @@ func TestAPreparedCommitOutlastsItsLockAndLists(t *testing.T) {
 		f, commit := lockedShop(t)
 		prepare := prepareOf(commit)
 		Do(t, f, 1001, prepare)
-		Do(t, f, late, op.Sweep{Limit: 100})
+		Do(t, f, late, groupop.Sweep{Limit: 100})
 		f = Reloaded(t, f)
 		if err := Do(t, f, 2*late, Set("shop:1", "new"))[0].Err; !err.Is(op.ErrLocked) {
 			t.Errorf("a write gets %v, want locked", err)
@@ -100,7 +102,7 @@ func TestAPreparedCommitOutlastsItsLockAndLists(t *testing.T) {
 		if !f.Hides(op.Get{Key: []byte("shop:1")}) || f.Hides(op.Get{Key: []byte("blog:1")}) {
 			t.Error("exactly the reads under the prefix must wait")
 		}
-		Do(t, f, 3*late, op.Finish{Attempt: prepare.Attempt, Commit: commits}, op.Sweep{Limit: 100})
+		Do(t, f, 3*late, txnop.Finish{Attempt: prepare.Attempt, Commit: commits}, groupop.Sweep{Limit: 100})
 		if Get(f, "shop:1", 0).Found == commits || f.State().Records().Census().StagedBytes() != 0 || f.Mark().Digest != Recount(t, f) {
 			t.Errorf("after a Finish that commits: %v, the state is\n%s", commits, Dump(f))
 		}
@@ -109,8 +111,8 @@ func TestAPreparedCommitOutlastsItsLockAndLists(t *testing.T) {
 
 func TestAPrefixLockReportsEarlierTransactions(t *testing.T) {
 	t.Parallel()
-	prepare := prepareOf(op.Txn{Then: []op.Op{Set("shop:1", "v")}})
-	results := Do(t, NewFSM(), 1000, prepare, lockOf(1, "shop:"), op.Finish{Attempt: prepare.Attempt, Commit: true}, lockOf(1, "shop:"))
+	prepare := prepareOf(txnop.Txn{Then: []op.Op{Set("shop:1", "v")}})
+	results := Do(t, NewFSM(), 1000, prepare, lockOf(1, "shop:"), txnop.Finish{Attempt: prepare.Attempt, Commit: true}, lockOf(1, "shop:"))
 	if !results[1].Found || results[3].Found {
 		t.Errorf("found before Finish: %v, and after it: %v", results[1].Found, results[3].Found)
 	}
@@ -130,7 +132,7 @@ func TestALostDecisionRemovesTheListedKeys(t *testing.T) {
 		f, commit := lockedShop(t)
 		prepare := prepareOf(commit)
 		Do(t, f, 1001, prepare)
-		Do(t, f, tc.at, op.Finish{Attempt: prepare.Attempt, Unknown: true, AllRemovals: tc.allRemovals})
+		Do(t, f, tc.at, txnop.Finish{Attempt: prepare.Attempt, Unknown: true, AllRemovals: tc.allRemovals})
 		if Get(f, "shop:1", 0).Found == tc.allRemovals || !Get(f, "shop:2", 0).Found || Get(f, "shop:3", 0).Found {
 			t.Errorf("%s: the state is\n%s", name, Dump(f))
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/compressed"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/internal/sys/longcopy"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
@@ -96,15 +97,15 @@ func (e *Ended) Load(commandsAt func(index uint64) ([]op.Command, error)) (err e
 	return nil
 }
 
-func refillAt(commands []op.Command, i int) (refill op.Refill, found bool) {
+func refillAt(commands []op.Command, i int) (refill groupop.Refill, found bool) {
 	if i < len(commands) {
-		refill, found = commands[i].Op.(op.Refill)
+		refill, found = commands[i].Op.(groupop.Refill)
 	}
 	return refill, found
 }
 
 // logRefill notes the command being applied. Its result does not depend on whether the new state is in memory.
-func (br *Restore) logRefill(c *stagedRestore, records op.Adopt) op.Result {
+func (br *Restore) logRefill(c *stagedRestore, records groupop.Adopt) op.Result {
 	bytes := c.log.bytes
 	length := c.log.continued[records.OnSlot]
 	for _, r := range records.Records {
@@ -160,7 +161,7 @@ func (c *stagedRestore) logged() bool { return c != nil && c.log != nil }
 
 // takeDictionaries keeps the dictionaries among some records. It refuses a compressed value that it cannot decode with them: all replicas
 // would count as damaged at its first read.
-func (l *refillLog) takeDictionaries(records op.Adopt) *op.Error {
+func (l *refillLog) takeDictionaries(records groupop.Adopt) *op.Error {
 	var plain []byte
 	continues := l.continued[records.OnSlot] > 0
 	for _, r := range records.Records {
@@ -170,7 +171,7 @@ func (l *refillLog) takeDictionaries(records op.Adopt) *op.Error {
 			err = errors.New("the record before it is incomplete")
 		case r.Compressed:
 			plain, err = compressed.AppendPlain(reuse.Empty(plain), r.Value, l.dictionaries[compressed.DictionaryOf(r.Value)])
-		case op.IsDictionary(r.Key):
+		case groupop.IsDictionary(r.Key):
 			err = l.takeDictionary(r)
 		}
 		if err != nil {
@@ -189,11 +190,11 @@ func (l *refillLog) takeDictionary(r op.Adopted) error {
 	return err
 }
 
-func needsDictionaries(r op.Adopted) bool { return r.Compressed || op.IsDictionary(r.Key) }
+func needsDictionaries(r op.Adopted) bool { return r.Compressed || groupop.IsDictionary(r.Key) }
 
 func isContinued(r op.Adopted) bool { return r.Continued }
 
-func adopt(s *State, o op.Adopt) op.Result {
+func adopt(s *State, o groupop.Adopt) op.Result {
 	defer s.evictor.End()
 	o.Records = s.restore.joinContinued(o.OnSlot, o.Records)
 	return o.Apply(s)

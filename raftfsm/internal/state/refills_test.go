@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/state"
@@ -35,7 +36,7 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 			case 0:
 				settings := CurrentSettings(limit)
 				settings.Eviction = op.Eviction(rapid.IntRange(0, int(rule.NoEviction)).Draw(t, "policy"))
-				ops = append(ops, op.Configure{Settings: settings})
+				ops = append(ops, groupop.Configure{Settings: settings})
 			case 1, 2, 3:
 				ops = []op.Write{Set(fmt.Sprint("old ", i), value+value), record}
 			}
@@ -49,8 +50,8 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 		}
 		_, staged := w.Logged.State().Restore().Staged()
 		dropped := staged == nil
-		w.Do(t, now, op.Suspend{Restore: 9})
-		w.Do(t, now, op.EndRestore{Restore: 9, Done: true, FreshIDs: true})
+		w.Do(t, now, groupop.Suspend{Restore: 9})
+		w.Do(t, now, groupop.EndRestore{Restore: 9, Done: true, FreshIDs: true})
 		if dropped != (w.Reread > 0) || Dump(w.Logged) != Dump(w.Plain) {
 			t.Fatalf("dropped: %t, %d entries were read again, and the states are\n%s\nand\n%s", dropped, w.Reread, Dump(w.Logged), Dump(w.Plain))
 		}
@@ -59,7 +60,7 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 				t.Fatalf("%s is %+v, want it found: %t", key, res, found)
 			}
 		}
-		w.Do(t, now, op.Sweep{Limit: 1})
+		w.Do(t, now, groupop.Sweep{Limit: 1})
 		if !w.Logged.SnapshotOutdated() || !w.Logged.MaySnapshot() {
 			t.Fatal("no snapshot is due after the restore")
 		}
@@ -83,8 +84,8 @@ func TestAReplicaHaltsIfItsLogLacksTheRecordsOfARestore(t *testing.T) {
 	gone := errors.New("gone")
 	f.UseLog(func(uint64) ([]byte, error) { return nil, gone })
 	value := strings.Repeat("v", 800)
-	Do(t, f, 1000, Set("old", value), Refill(9, "new", value), op.Suspend{Restore: 9})
-	f.Apply(CommandLog(f.Applied()+1, EntryOf(1000, nil, op.EndRestore{Restore: 9, Done: true})))
+	Do(t, f, 1000, Set("old", value), Refill(9, "new", value), groupop.Suspend{Restore: 9})
+	f.Apply(CommandLog(f.Applied()+1, EntryOf(1000, nil, groupop.EndRestore{Restore: 9, Done: true})))
 	if res := Get(f, "old", 1000); !errors.Is(halted, gone) || !res.Err.Is(op.ErrUnavailable) {
 		t.Errorf("it has halted for %v, and answers %+v", halted, res)
 	}
@@ -134,11 +135,11 @@ func TestAHalfKeepsOnlyItsRoomAfterASplit(t *testing.T) {
 		Do(t, f, 1000, op.Set{Key: fmt.Append(nil, i), Value: make([]byte, 40<<10)})
 	}
 	before := f.Stats()
-	Do(t, f, 1000, op.Split{Change: 5, Child: 2, Slots: []op.SlotRun{{First: 0, Last: op.Slots / 2}}}, op.EndSplit{Change: 5, Gone: true})
+	Do(t, f, 1000, groupop.Split{Change: 5, Child: 2, Slots: []groupop.SlotRun{{First: 0, Last: op.Slots / 2}}}, groupop.EndSplit{Change: 5, Gone: true})
 	if f.MaySnapshot() {
 		t.Error("a snapshot would have both halves")
 	}
-	Do(t, f, 1000, op.Sweep{Limit: 512})
+	Do(t, f, 1000, groupop.Sweep{Limit: 512})
 	after := f.Stats()
 	free := before.Settings.MaxBytes - before.Bytes
 	if after.Keys > 70 || after.Evicted > 0 || after.Settings.MaxBytes-after.Bytes != free {
@@ -161,14 +162,14 @@ func TestARestoreLeavesNoPagesOfAnExpiredCollection(t *testing.T) {
 	}
 	Do(t, source, 1000, op.Expire{Key: key, TTL: 1000})
 	_, err := raftfsm.Read(bytes.NewReader(Persist(t, TakeSnapshot(t, source))), func(slot uint16, records []op.Adopted) error {
-		Do(t, target, 5000, op.Refill{Restore: 9, Adopt: op.Adopt{OnSlot: slot, Records: records}})
+		Do(t, target, 5000, groupop.Refill{Restore: 9, Adopt: groupop.Adopt{OnSlot: slot, Records: records}})
 		return nil
 	})
-	Do(t, target, 5000, op.Suspend{Restore: 9})
-	Do(t, target, 5000, op.EndRestore{Restore: 9, Done: true})
+	Do(t, target, 5000, groupop.Suspend{Restore: 9})
+	Do(t, target, 5000, groupop.EndRestore{Restore: 9, Done: true})
 	restored := target.Stats().Bytes
 	for range 5 {
-		Do(t, target, 5000, op.Sweep{Limit: 512})
+		Do(t, target, 5000, groupop.Sweep{Limit: 512})
 	}
 	if left := target.Stats().Bytes; err != nil || restored < 50_000 || left > 0 {
 		t.Errorf("%d of %d bytes are left, %v; want none", left, restored, err)
@@ -183,7 +184,7 @@ func TestASnapshotIsOutdatedIfItExceedsALowerLimit(t *testing.T) {
 	Persist(t, TakeSnapshot(t, f))
 	Do(t, f, 1000, op.Delete{Key: []byte("k")})
 	before := f.SnapshotOutdated()
-	Do(t, f, 1000, op.Configure{Settings: CurrentSettings(5000)})
+	Do(t, f, 1000, groupop.Configure{Settings: CurrentSettings(5000)})
 	if before || !f.SnapshotOutdated() {
 		t.Errorf("it is outdated under the old limit: %t, and under the new one: %t", before, f.SnapshotOutdated())
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm/internal/ownership"
 	"github.com/ringraft/ringraft/raftfsm/internal/records"
@@ -28,7 +30,7 @@ func Reset(s *State, slots ownership.Slots, now, clusterTime int64, number, grou
 	s.records.Clock().Set(now) // otherwise the archive would offer the empty state for earlier times
 	skipIDs(s, now)
 	s.evictor.Begin()
-	op.NoteReset(s, clusterTime)
+	txnop.NoteReset(s, clusterTime)
 	s.evictor.End()
 	s.sessions.SkipIDs(firstSession(number, group))
 	s.records.SetOwned(slots)
@@ -49,13 +51,13 @@ func Revive(s *State, now int64) {
 
 // skipIDs raises all later versions, and the ids of events, jobs and entries of streams. It looks at all records of the group.
 func skipIDs(s *State, now int64) {
-	floor := op.FloorAbove(slices.Max(s.records.Versions()[:]), now+s.Clock().LogOffset)
+	floor := groupop.FloorAbove(slices.Max(s.records.Versions()[:]), now+s.Clock().LogOffset)
 	for slot := range uint16(op.Slots) {
 		s.Raise(slot, floor)
 	}
 	keys := keysWithIDs(s.records)
 	s.evictor.Begin()
-	op.SetFloor(s, floor)
+	groupop.SetFloor(s, floor)
 	for _, key := range keys {
 		if !s.Locked(key) { // a prepared transaction has its next pages already
 			s.evictor.Begin()
@@ -67,7 +69,7 @@ func skipIDs(s *State, now int64) {
 
 func keysWithIDs(t *records.Table) (keys [][]byte) {
 	collect := func(r lru.Ref) {
-		if records.Record(r.Item).Tree && op.CountsIDs(r.Value) {
+		if records.Record(r.Item).Tree && groupop.CountsIDs(r.Value) {
 			keys = append(keys, bytes.Clone(r.Key))
 		}
 	}

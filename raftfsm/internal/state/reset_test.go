@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -51,7 +53,7 @@ func TestNoSessionIDComesTwiceAfterResetsAndSplits(t *testing.T) {
 			t.Fatal(err)
 		}
 		child := Restored(t, Persist(t, state))
-		split := op.Split{Change: 10, Child: 3, Slots: []op.SlotRun{{First: 1, Last: 2}}}
+		split := groupop.Split{Change: 10, Child: 3, Slots: []groupop.SlotRun{{First: 1, Last: 2}}}
 		Do(t, parent, resetAt, split)
 		child.State().Split(split)
 		for slot, f := range []*raftfsm.FSM{parent, child} {
@@ -75,12 +77,12 @@ func TestALostDecisionEndsTheLoadsOfDeletedKeys(t *testing.T) {
 	for name, deleted := range map[string][]byte{"key": key, "lease": op.XXHash.LeaseKey(key)} {
 		f := NewFSM()
 		claim := op.ClaimLoads{Loads: []op.Load{{Key: key}}, Owner: 1, TTL: op.MaxLoadLease}
-		prepare := prepareOf(op.Txn{Then: []op.Op{op.Delete{Key: deleted}}})
+		prepare := prepareOf(txnop.Txn{Then: []op.Op{op.Delete{Key: deleted}}})
 		Do(t, f, 1000, claim, prepare)
 		if !f.State().HasLease(key) {
 			t.Fatal("the load has no lease")
 		}
-		Do(t, f, 1001, op.Finish{Attempt: prepare.Attempt, Unknown: true, AllRemovals: true})
+		Do(t, f, 1001, txnop.Finish{Attempt: prepare.Attempt, Unknown: true, AllRemovals: true})
 		if f.State().HasLease(key) {
 			t.Errorf("after a delete of the %s, the load can still store its value", name)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 	"github.com/ringraft/ringraft/raftfsm/internal/records"
@@ -99,7 +100,7 @@ func (br *Restore) refillSettings() op.GroupSettings {
 	return settings
 }
 
-func (br *Restore) Refill(o op.Refill) op.Result {
+func (br *Restore) Refill(o groupop.Refill) op.Result {
 	c := br.expect(o.Restore)
 	switch {
 	case c == nil:
@@ -112,7 +113,7 @@ func (br *Restore) Refill(o op.Refill) op.Result {
 	return adopt(c.state, o.Adopt)
 }
 
-func (br *Restore) Suspend(o op.Suspend) op.Result {
+func (br *Restore) Suspend(o groupop.Suspend) op.Result {
 	if br.suspendedFor(o.Restore) {
 		return op.Result{} // it comes again
 	}
@@ -133,7 +134,7 @@ func (br *Restore) suspendedFor(restore uint64) bool {
 }
 
 // EndRestore must be the last command of its entry: later ones would change the state that is replaced.
-func (br *Restore) EndRestore(o op.EndRestore) {
+func (br *Restore) EndRestore(o groupop.EndRestore) {
 	if br.staged == nil || br.staged.Restore != o.Restore {
 		return
 	}
@@ -142,7 +143,7 @@ func (br *Restore) EndRestore(o op.EndRestore) {
 	if !suspended {
 		return
 	}
-	br.state.EndSplit(op.EndSplit{Change: o.Restore})
+	br.state.EndSplit(groupop.EndSplit{Change: o.Restore})
 	if o.Done {
 		br.ended = &Ended{old: br.state, staged: next, freshIDs: o.FreshIDs}
 	}
@@ -173,7 +174,7 @@ func (e *Ended) Successor(index uint64) *State {
 		if !old.records.Owned().Gone.Has(slot) {
 			next.Raise(slot, old.LastVersion(slot))
 			if !e.freshIDs {
-				next.RaiseEra(slot, op.EraBits)
+				next.RaiseEra(slot, groupop.EraBits)
 			}
 		}
 	}

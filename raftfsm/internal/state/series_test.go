@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/lru"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -15,7 +16,7 @@ func TestAPartOfASeriesFailsAlone(t *testing.T) {
 	t.Parallel()
 	f := NewFSM()
 	n, word := []byte("n"), []byte("word")
-	res := Do(t, f, 1, op.Series{Ops: []op.Op{
+	res := Do(t, f, 1, txnop.Series{Ops: []op.Op{
 		op.Add{Key: n, Delta: 1}, op.Add{Key: n, Delta: 1}, op.Get{Key: n},
 		op.Set{Key: word, Value: []byte("x")}, op.Add{Key: word, Delta: 1}, op.Delete{Key: n}, op.Get{Key: n}, op.Get{Key: word},
 	}})[0]
@@ -37,10 +38,10 @@ func TestASeriesEndsBeforeItsAnswerIsTooLong(t *testing.T) {
 	t.Parallel()
 	f := NewFSM()
 	large, n := []byte("large"), []byte("n")
-	Do(t, f, 1, op.Set{Key: large, Value: make([]byte, op.SeriesAnswer+1)})
+	Do(t, f, 1, op.Set{Key: large, Value: make([]byte, txnop.SeriesAnswer+1)})
 	add, read := op.Add{Key: n, Delta: 1}, op.Get{Key: large}
-	res := Do(t, f, 2, op.Series{Ops: []op.Op{add, read, add, read}})[0]
-	if len(res.Results) != 2 || len(res.Results[1].Value) != op.SeriesAnswer+1 {
+	res := Do(t, f, 2, txnop.Series{Ops: []op.Op{add, read, add, read}})[0]
+	if len(res.Results) != 2 || len(res.Results[1].Value) != txnop.SeriesAnswer+1 {
 		t.Errorf("%d results, want those of the first two operations", len(res.Results))
 	}
 	if got := string(Get(f, "n", 0).Value); got != "1" {
@@ -73,7 +74,7 @@ func TestLargeValuesChangeInParts(t *testing.T) {
 	for i, step := range steps {
 		before := Get(f, string(key), 0).Value
 		want := bytes.Clone(before)
-		Do(t, f, 2, op.Txn{Then: step.ops})
+		Do(t, f, 2, txnop.Txn{Then: step.ops})
 		if got := Get(f, string(key), 0).Value; !bytes.Equal(got, step.want(bytes.Clone(before))) {
 			t.Errorf("step %d: the value ends with %q", i, got[lru.Lasting:])
 		}

@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
 
 // TestAStagedTransactionIsAppliedWholeOrNotAtAll, also from pieces in a snapshot. No piece stays.
 func TestAStagedTransactionIsAppliedWholeOrNotAtAll(t *testing.T) {
 	value := strings.Repeat("x", op.DefaultMaxValue)
-	pieces, last, err := op.Stage(op.Txn{Then: []op.Op{Set("a", value), Set("b", value)}}, 7, op.Limits{MaxValue: op.DefaultMaxValue})
+	pieces, last, err := txnop.Stage(txnop.Txn{Then: []op.Op{Set("a", value), Set("b", value)}}, 7, op.Limits{MaxValue: op.DefaultMaxValue})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm/internal/digest"
 	"github.com/ringraft/ringraft/raftfsm/internal/limits"
 	"github.com/ringraft/ringraft/raftfsm/internal/records"
@@ -63,15 +64,15 @@ type (
 		EvictDownTo(keep int64, spareLong bool, owner []byte) (done bool)
 	}
 	restoreOps interface {
-		Refill(op.Refill) op.Result
-		Suspend(op.Suspend) op.Result
-		EndRestore(op.EndRestore)
+		Refill(groupop.Refill) op.Result
+		Suspend(groupop.Suspend) op.Result
+		EndRestore(groupop.EndRestore)
 	}
 )
 
 var (
-	_ op.Target    = (*State)(nil)
-	_ op.PageStore = (*State)(nil)
+	_ groupop.Target = (*State)(nil)
+	_ op.PageStore   = (*State)(nil)
 )
 
 // New returns an empty state.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 	"github.com/ringraft/ringraft/raftfsm/internal/records"
 	"github.com/ringraft/ringraft/raftfsm/internal/state"
@@ -88,7 +89,7 @@ func TestTheFirstUseOfAKeyGivesAHint(t *testing.T) {
 			t.Errorf("hints %q from %s, want none", got, o.Code())
 		}
 	}
-	Do(t, f, 0, op.Txn{Then: []op.Op{op.Stat{Key: all.Keys[0]}, op.Get{Key: all.Keys[1]}}}, op.Set{Key: all.Keys[2], Cond: op.Cond{Kind: op.CondAbsent}})
+	Do(t, f, 0, txnop.Txn{Then: []op.Op{op.Stat{Key: all.Keys[0]}, op.Get{Key: all.Keys[1]}}}, op.Set{Key: all.Keys[2], Cond: op.Cond{Kind: op.CondAbsent}})
 	if got, want := read(all, 1000), []string{"k0", "k3", "p"}; !slices.Equal(got, want) {
 		t.Errorf("hints %q, want %q: the log has used the others", got, want)
 	}

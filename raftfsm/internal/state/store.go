@@ -21,7 +21,7 @@ func (s *State) Store(key []byte, r op.Record) (version uint64, replaced bool, e
 	if consumed {
 		return 0, false, nil
 	}
-	if r.Compressed && !s.HasDictionary(compressed.DictionaryOf(r.Value)) { // op.CheckDictionaries comes first, and refuses the whole write
+	if r.Compressed && !s.HasDictionary(compressed.DictionaryOf(r.Value)) { // txnop.CheckDictionaries comes first, and refuses the whole write
 		return 0, false, op.Unavailable("the group lacks the dictionary of a compressed value")
 	}
 	old := s.records.Live(key)

@@ -11,6 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -24,7 +26,7 @@ func TestPreparedKeysAreLocked(t *testing.T) {
 		Do(t, f, 1, Set("compared", "c"), Set("written", "old"), Set("deleted", "d"), Set("free", "1"))
 		session := Open(t, f, 1)
 		a := AttemptOf(1, 1)
-		prepare := op.Prepare{
+		prepare := txnop.Prepare{
 			Attempt:  a,
 			Compares: []op.Compare{{Key: []byte("compared"), Cond: op.Cond{Kind: op.CondPresent}}},
 			Ops:      []op.Op{op.Get{Key: []byte("read")}, op.Set{Key: []byte("written"), Value: []byte("new"), TTL: 900}, op.Delete{Key: []byte("deleted")}, Add("added")},
@@ -41,10 +43,10 @@ func TestPreparedKeysAreLocked(t *testing.T) {
 			"set": Set("written", "x"), "delete": op.Delete{Key: []byte("compared")}, "expire": op.Expire{Key: []byte("read")}, "add": Add("added"),
 			"mset":          op.MSet{Pairs: []op.Pair{{Key: []byte("free")}, {Key: []byte("read")}}},
 			"mdelete":       op.MDelete{Keys: [][]byte{[]byte("free"), []byte("written")}},
-			"txn":           op.Txn{Compares: []op.Compare{{Key: []byte("deleted"), Cond: op.Cond{Kind: op.CondAbsent}}}, Else: []op.Op{Set("free", "2")}},
-			"txn that sees": op.Txn{Then: []op.Op{op.Get{Key: []byte("written")}}},
-			"prepare":       op.Prepare{Attempt: AttemptOf(2, 1), Ops: []op.Op{Add("added")}},
-			"decide":        op.Decide{Attempt: AttemptOf(3, 1), Commit: true, Ops: []op.Op{Add("free"), Add("read")}},
+			"txn":           txnop.Txn{Compares: []op.Compare{{Key: []byte("deleted"), Cond: op.Cond{Kind: op.CondAbsent}}}, Else: []op.Op{Set("free", "2")}},
+			"txn that sees": txnop.Txn{Then: []op.Op{op.Get{Key: []byte("written")}}},
+			"prepare":       txnop.Prepare{Attempt: AttemptOf(2, 1), Ops: []op.Op{Add("added")}},
+			"decide":        txnop.Decide{Attempt: AttemptOf(3, 1), Commit: true, Ops: []op.Op{Add("free"), Add("read")}},
 		}
 		for name, o := range locked {
 			if res := Do(t, f, 3, o)[0]; KindOf(res) != op.KindLocked || !errors.Is(res.Err, op.ErrUnavailable) {
@@ -75,7 +77,7 @@ func TestPreparedKeysAreLocked(t *testing.T) {
 				t.Errorf("%s waits for what does not change", o.Code())
 			}
 		}
-		res = Do(t, f, 4, op.Finish{Attempt: a, Commit: commit})[0]
+		res = Do(t, f, 4, txnop.Finish{Attempt: a, Commit: commit})[0]
 		if versions := len(res.Items); commit && versions != 3 || !commit && versions != 0 {
 			t.Errorf("finished: %+v", res)
 		}
@@ -91,7 +93,7 @@ func TestPreparedKeysAreLocked(t *testing.T) {
 		if res := Run(t, f, 5, numbered); res.Err != nil {
 			t.Errorf("the write refused before: %+v", res)
 		}
-		if again := Do(t, f, 5, op.Finish{Attempt: a, Commit: !commit})[0]; len(again.Items) != len(res.Items) {
+		if again := Do(t, f, 5, txnop.Finish{Attempt: a, Commit: !commit})[0]; len(again.Items) != len(res.Items) {
 			t.Errorf("finished again: %+v, want %+v", again, res)
 		}
 		if res := Do(t, f, 5, prepare)[0]; !errors.Is(res.Err, op.ErrUnavailable) || f.Stats().Locks != 0 {
@@ -113,21 +115,21 @@ func TestNothingIsKeptOfWhatCannotBePrepared(t *testing.T) {
 		o    op.Write
 		kind op.Kind // 0: unmet
 	}{
-		"a compare that does not hold": {op.Prepare{Attempt: AttemptOf(1, 1), Compares: []op.Compare{{Key: []byte("a"), Cond: op.Cond{Kind: op.CondAbsent}}}, Ops: ops}, 0},
-		"a condition":                  {op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{op.Set{Key: []byte("a"), Cond: op.Cond{Kind: op.CondAbsent}}}}, op.KindConflict},
-		"no number":                    {op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{Add("text")}}, op.KindConflict},
-		"too late":                     {op.Prepare{Attempt: early, Ops: ops}, op.KindUnavailable},
-		"a deadline far ahead":         {op.Prepare{Attempt: late, Ops: ops}, op.KindUnavailable},
-		"no room":                      {op.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{Set("b", string(make([]byte, 20_000)))}}, op.KindOutOfMemory},
-		"nothing to prepare":           {op.Prepare{Attempt: AttemptOf(1, 1)}, op.KindInvalid},
-		"no id":                        {op.Prepare{Attempt: op.Attempt{Deadline: 2000}, Ops: ops}, op.KindInvalid},
-		"deciding, a compare":          {op.Decide{Attempt: AttemptOf(1, 1), Commit: true, Compares: []op.Compare{{Key: []byte("a"), Cond: op.Cond{Kind: op.CondAbsent}}}}, 0},
-		"deciding, a condition":        {op.Decide{Attempt: AttemptOf(1, 1), Commit: true, Ops: []op.Op{Add("text")}}, op.KindConflict},
-		"deciding, no room":            {op.Decide{Attempt: AttemptOf(1, 1), Commit: true, Ops: []op.Op{op.Set{Key: []byte("b"), Value: make([]byte, 19_000), Protect: true}}}, op.KindOutOfMemory},
-		"deciding, a large answer":     {op.Decide{Attempt: AttemptOf(1, 1), Commit: true, Ops: []op.Op{op.Get{Key: []byte("a")}}, Payload: op.MaxPayload}, op.KindInvalid},
-		"aborting far ahead":           {op.Decide{Attempt: late}, op.KindUnavailable},
-		"forgetting what is unknown":   {op.Forget{Attempt: AttemptOf(9, 9)}, 99},
-		"finishing what is unknown":    {op.Finish{Attempt: AttemptOf(9, 9), Commit: true}, 99},
+		"a compare that does not hold": {txnop.Prepare{Attempt: AttemptOf(1, 1), Compares: []op.Compare{{Key: []byte("a"), Cond: op.Cond{Kind: op.CondAbsent}}}, Ops: ops}, 0},
+		"a condition":                  {txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{op.Set{Key: []byte("a"), Cond: op.Cond{Kind: op.CondAbsent}}}}, op.KindConflict},
+		"no number":                    {txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{Add("text")}}, op.KindConflict},
+		"too late":                     {txnop.Prepare{Attempt: early, Ops: ops}, op.KindUnavailable},
+		"a deadline far ahead":         {txnop.Prepare{Attempt: late, Ops: ops}, op.KindUnavailable},
+		"no room":                      {txnop.Prepare{Attempt: AttemptOf(1, 1), Ops: []op.Op{Set("b", string(make([]byte, 20_000)))}}, op.KindOutOfMemory},
+		"nothing to prepare":           {txnop.Prepare{Attempt: AttemptOf(1, 1)}, op.KindInvalid},
+		"no id":                        {txnop.Prepare{Attempt: op.Attempt{Deadline: 2000}, Ops: ops}, op.KindInvalid},
+		"deciding, a compare":          {txnop.Decide{Attempt: AttemptOf(1, 1), Commit: true, Compares: []op.Compare{{Key: []byte("a"), Cond: op.Cond{Kind: op.CondAbsent}}}}, 0},
+		"deciding, a condition":        {txnop.Decide{Attempt: AttemptOf(1, 1), Commit: true, Ops: []op.Op{Add("text")}}, op.KindConflict},
+		"deciding, no room":            {txnop.Decide{Attempt: AttemptOf(1, 1), Commit: true, Ops: []op.Op{op.Set{Key: []byte("b"), Value: make([]byte, 19_000), Protect: true}}}, op.KindOutOfMemory},
+		"deciding, a large answer":     {txnop.Decide{Attempt: AttemptOf(1, 1), Commit: true, Ops: []op.Op{op.Get{Key: []byte("a")}}, Payload: op.MaxPayload}, op.KindInvalid},
+		"aborting far ahead":           {txnop.Decide{Attempt: late}, op.KindUnavailable},
+		"forgetting what is unknown":   {txnop.Forget{Attempt: AttemptOf(9, 9)}, 99},
+		"finishing what is unknown":    {txnop.Finish{Attempt: AttemptOf(9, 9), Commit: true}, 99},
 	} {
 		res := Do(t, f, 1000, tc.o)[0]
 		switch {
@@ -150,9 +152,9 @@ func TestWhatIsLeftOfTransactionsEnds(t *testing.T) {
 	t.Parallel()
 	f := Limited(1 << 20)
 	prepared, finished, pending, done := AttemptOf(1, 1), AttemptOf(2, 1), AttemptOf(3, 1), AttemptOf(4, 1)
-	Do(t, f, 10, op.Prepare{Attempt: prepared, Ops: []op.Op{Add("a")}}, op.Prepare{Attempt: finished, Ops: []op.Op{Add("b")}},
-		op.Finish{Attempt: finished, Commit: true}, op.Decide{Attempt: pending, Commit: true, Ops: []op.Op{Add("c")}, Participants: []uint16{9, 12}},
-		op.Decide{Attempt: done, Commit: true, Ops: []op.Op{Add("d")}, Participants: []uint16{9}}, op.Forget{Attempt: done}, op.Decide{Attempt: AttemptOf(5, 1)})
+	Do(t, f, 10, txnop.Prepare{Attempt: prepared, Ops: []op.Op{Add("a")}}, txnop.Prepare{Attempt: finished, Ops: []op.Op{Add("b")}},
+		txnop.Finish{Attempt: finished, Commit: true}, txnop.Decide{Attempt: pending, Commit: true, Ops: []op.Op{Add("c")}, Participants: []uint16{9, 12}},
+		txnop.Decide{Attempt: done, Commit: true, Ops: []op.Op{Add("d")}, Participants: []uint16{9}}, txnop.Forget{Attempt: done}, txnop.Decide{Attempt: AttemptOf(5, 1)})
 	if f.SweepDue(TxnDeadline) || len(f.Unresolved(TxnDeadline, 9)) != 0 {
 		t.Error("something is due at the deadline")
 	}
@@ -165,15 +167,15 @@ func TestWhatIsLeftOfTransactionsEnds(t *testing.T) {
 			t.Errorf("unresolved: %+v", u)
 		}
 	}
-	if !f.SweepDue(TxnDeadline+1) || Do(t, f, TxnDeadline+1, op.Sweep{Limit: 9})[0].Number != 1 || f.SweepDue(TxnDeadline+1) {
+	if !f.SweepDue(TxnDeadline+1) || Do(t, f, TxnDeadline+1, groupop.Sweep{Limit: 9})[0].Number != 1 || f.SweepDue(TxnDeadline+1) {
 		t.Error("the finished part does not end after the deadline")
 	}
 	hour := int64(TxnDeadline + op.DecisionTTL)
-	if f.SweepDue(hour-1) || Do(t, f, hour, op.Sweep{Limit: 9})[0].Number != 2 || f.State().Txns().NumParts()+f.State().Txns().NumDecisions() != 2 {
+	if f.SweepDue(hour-1) || Do(t, f, hour, groupop.Sweep{Limit: 9})[0].Number != 2 || f.State().Txns().NumParts()+f.State().Txns().NumDecisions() != 2 {
 		t.Errorf("after an hour: %+v", f.Stats())
 	}
 	for id, want := range map[byte]op.Outcome{3: op.Committed, 4: op.Undecided, 5: op.Undecided, 6: op.Undecided} {
-		if res := Read(f, op.GetTxn{ID: AttemptOf(id, 1).ID, Home: 7}, 0, nil); res.Err != nil || op.Outcome(res.Number) != want {
+		if res := Read(f, txnop.GetTxn{ID: AttemptOf(id, 1).ID, Home: 7}, 0, nil); res.Err != nil || op.Outcome(res.Number) != want {
 			t.Errorf("after an hour transaction %d is %v (%v), want %v", id, op.Outcome(res.Number), res.Err, want)
 		}
 	}
@@ -185,7 +187,7 @@ func TestRoomIsKeptForWhatIsPrepared(t *testing.T) {
 	f := Limited(4000)
 	a := AttemptOf(1, 1)
 	large := op.Set{Key: []byte("a"), Value: make([]byte, 700), Protect: true}
-	if res := Do(t, f, 1, op.Prepare{Attempt: a, Ops: []op.Op{large}})[0]; res.Err != nil {
+	if res := Do(t, f, 1, txnop.Prepare{Attempt: a, Ops: []op.Op{large}})[0]; res.Err != nil {
 		t.Fatal(res.Err)
 	}
 	filler := op.Set{Value: make([]byte, 200), Protect: true}
@@ -198,7 +200,7 @@ func TestRoomIsKeptForWhatIsPrepared(t *testing.T) {
 	if got := f.Stats(); got.Bytes > 4000 || got.Keys == 30 {
 		t.Fatalf("%+v", got)
 	}
-	Do(t, f, 3, op.Configure{Settings: Current(op.GroupSettings{MaxBytes: 500})}, op.Finish{Attempt: a, Commit: true})
+	Do(t, f, 3, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 500})}, txnop.Finish{Attempt: a, Commit: true})
 	if got := Get(f, "a", 0); len(got.Value) != 700 {
 		t.Errorf("a: %+v", got)
 	}
@@ -208,7 +210,7 @@ func TestRoomIsKeptForWhatIsPrepared(t *testing.T) {
 func TestDecisionsMakeRoomForRecords(t *testing.T) {
 	t.Parallel()
 	f := Limited(10_000)
-	Do(t, f, 1, op.Decide{Attempt: AttemptOf(1, 1), Commit: true, Ops: []op.Op{Add("a")}})
+	Do(t, f, 1, txnop.Decide{Attempt: AttemptOf(1, 1), Commit: true, Ops: []op.Op{Add("a")}})
 	large := op.Set{Key: []byte("b"), Value: make([]byte, 9800), Protect: true}
 	if res := Do(t, f, TxnDeadline+op.TxnLateness, large)[0]; !errors.Is(res.Err, op.ErrOutOfMemory) {
 		t.Errorf("while it may be asked for: %+v", res)
@@ -243,14 +245,14 @@ func TestCountsOfTransactionsAreBounded(t *testing.T) {
 			t.Errorf("one more: %+v", res)
 		}
 	}
-	prepare := func(i int) op.Write { return op.Prepare{Attempt: id(i), Ops: []op.Op{Add(strconv.Itoa(i))}} }
-	decide := func(i int) op.Write { return op.Decide{Attempt: id(i), Commit: i%2 == 0} }
+	prepare := func(i int) op.Write { return txnop.Prepare{Attempt: id(i), Ops: []op.Op{Add(strconv.Itoa(i))}} }
+	decide := func(i int) op.Write { return txnop.Decide{Attempt: id(i), Commit: i%2 == 0} }
 	fill(op.MaxParts, prepare)
 	fill(op.MaxDecisions, decide)
 	last := id(1 << 20)
 	last.Deadline = TxnDeadline + op.TxnLateness + 99
-	Do(t, f, 1, op.Finish{Attempt: id(0)})
-	for _, o := range []op.Write{op.Decide{Attempt: last}, op.Prepare{Attempt: last, Ops: []op.Op{Add("one more")}}} {
+	Do(t, f, 1, txnop.Finish{Attempt: id(0)})
+	for _, o := range []op.Write{txnop.Decide{Attempt: last}, txnop.Prepare{Attempt: last, Ops: []op.Op{Add("one more")}}} {
 		if res := Do(t, f, TxnDeadline+op.TxnLateness+1, o)[0]; res.Err != nil {
 			t.Errorf("%s, with room made by time: %+v", o.Code(), res)
 		}
@@ -292,7 +294,7 @@ func (m *txnModel) step(o op.Write, keys []string) (kind op.Kind, number int64) 
 		}
 		raise(keys)
 		return 0, int64(m.values[keys[0]])
-	case op.Prepare:
+	case txnop.Prepare:
 		a := fmt.Sprint(o.Attempt)
 		switch {
 		case m.prepared[a] != nil:
@@ -303,7 +305,7 @@ func (m *txnModel) step(o op.Write, keys []string) (kind op.Kind, number int64) 
 			return op.KindLocked, 0
 		}
 		m.prepared[a] = keys
-	case op.Decide:
+	case txnop.Decide:
 		a, id := fmt.Sprint(o.Attempt), string(o.Attempt.ID)
 		switch d := m.decisions[id]; {
 		case d == a:
@@ -321,7 +323,7 @@ func (m *txnModel) step(o op.Write, keys []string) (kind op.Kind, number int64) 
 		m.decisions[id] = a
 		raise(keys)
 		return 0, int64(op.Committed)
-	case op.Finish:
+	case txnop.Finish:
 		a := fmt.Sprint(o.Attempt)
 		if m.prepared[a] != nil {
 			if o.Commit {
@@ -363,17 +365,17 @@ func TestTransactionsInAnyOrder(t *testing.T) {
 			case 0, 1:
 				o, keys = Add(keys[0]), keys[:1]
 			case 2, 3, 4:
-				o = op.Prepare{Attempt: a, Ops: ops}
+				o = txnop.Prepare{Attempt: a, Ops: ops}
 			case 5:
-				o = op.Decide{Attempt: a, Commit: true, Ops: ops, Participants: []uint16{1}}
+				o = txnop.Decide{Attempt: a, Commit: true, Ops: ops, Participants: []uint16{1}}
 			case 6:
-				o = op.Decide{Attempt: a}
+				o = txnop.Decide{Attempt: a}
 			case 7, 8:
-				o = op.Finish{Attempt: a, Commit: rapid.Bool().Draw(t, "commit"), Forget: rapid.Bool().Draw(t, "forget")}
+				o = txnop.Finish{Attempt: a, Commit: rapid.Bool().Draw(t, "commit"), Forget: rapid.Bool().Draw(t, "forget")}
 			case 9:
 				o = op.EndTxns{Txns: []op.EndedTxn{{ID: a.ID, Home: a.Home, Outcome: rapid.SampledFrom([]op.Outcome{op.Committed, op.Aborted}).Draw(t, "outcome")}}}
 			default:
-				o = op.Forget{Attempt: a}
+				o = txnop.Forget{Attempt: a}
 			}
 			m.now += rapid.Int64Range(0, 200).Draw(t, "time")
 			res := Do(t, f, m.now, o)[0]
@@ -384,7 +386,7 @@ func TestTransactionsInAnyOrder(t *testing.T) {
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"step": step, "step2": step, "step3": step,
-			"sweep": func(t *rapid.T) { Do(t, f, m.now, op.Sweep{Limit: 3}) },
+			"sweep": func(t *rapid.T) { Do(t, f, m.now, groupop.Sweep{Limit: 3}) },
 			"restore": func(t *rapid.T) {
 				next := Restored(t, Persist(t, TakeSnapshot(t, f)))
 				if got, want := Dump(next), Dump(f); got != want {
@@ -404,7 +406,7 @@ func TestTransactionsInAnyOrder(t *testing.T) {
 					if !ok {
 						outcome = op.Committed
 					}
-					if got := Read(f, op.GetTxn{ID: AttemptOf(id, 1).ID, Home: 7}, 0, nil); got.Number != int64(outcome) {
+					if got := Read(f, txnop.GetTxn{ID: AttemptOf(id, 1).ID, Home: 7}, 0, nil); got.Number != int64(outcome) {
 						t.Fatalf("transaction %d is %v, want %v", id, op.Outcome(got.Number), outcome)
 					}
 				}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	. "github.com/ringraft/ringraft/raftfsm/internal/fsmtest"
 )
@@ -30,11 +31,11 @@ func TestPreviewsShowOnlyCommittedPartsAndNeverGuessTooHigh(t *testing.T) {
 		Do(t, f, 1, Set("{a}first", "1"), Set("{a}key", "old"))
 		attempt := AttemptOf(1, 1)
 		ticket := op.Ticket{Reservation: 1, Quiet: true}.Compare(op.XXHash.SlotOf(key))
-		Do(t, f, 2, op.Prepare{Attempt: attempt, Compares: []op.Compare{ticket}, Ops: []op.Op{tc.first, Set("{a}key", "new")}})
+		Do(t, f, 2, txnop.Prepare{Attempt: attempt, Compares: []op.Compare{ticket}, Ops: []op.Op{tc.first, Set("{a}key", "new")}})
 
 		var guess op.Record
 		shown, _ := f.View(key, 2, nil, func(v op.View) { guess, _ = v.Lookup(key) })
-		Do(t, f, 3, append(tc.meanwhile, op.Finish{Attempt: attempt, Commit: true})...)
+		Do(t, f, 3, append(tc.meanwhile, txnop.Finish{Attempt: attempt, Commit: true})...)
 		stored := Get(f, "{a}key", 3)
 		if shown != tc.shown || shown && (string(guess.Value) != "new" || guess.Version+tc.tooLowBy != stored.Version) {
 			t.Errorf("%s: shown %v, as %q with version %d; Finish gives version %d", name, shown, guess.Value, guess.Version, stored.Version)

@@ -5,6 +5,7 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/op/fieldindex"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/prefetch"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/lru"
@@ -84,7 +85,7 @@ func (v *View) Close() {
 // Answer opens the view, runs a read, and closes it. It appends the short values to memory. It leaves long compressed ones to the caller,
 // unless postponed is nil. The error is that of a damaged value.
 func (v *View) Answer(s *Source, o op.Read, r Reading, memory *valuebuf.Buffer, postponed *Postponed) (res op.Result, damage error) {
-	if !op.IsUse(o) {
+	if !txnop.IsUse(o) {
 		r.Hint = nil
 	}
 	v.Open(s, r, readsValues(o))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -24,9 +25,9 @@ func TestATableKeepsTroubledNamesAndAllSums(t *testing.T) {
 
 func TestAConsumerHasWholePartsAheadThatItHasNotBegun(t *testing.T) {
 	all, r := outboxes{}, newReport()
-	all.add("o.aside", op.EventBacklog{Events: 1, Age: 5}, nil)
-	all.add("o.aside", op.EventBacklog{Events: 50, Age: 9}, map[string]op.EventBacklog{"g": {Events: 10, Age: 1}})
-	all.add("o.aside", op.EventBacklog{Events: 100, Dropped: 2}, nil)
+	all.add("o.aside", outboxop.EventBacklog{Events: 1, Age: 5}, nil)
+	all.add("o.aside", outboxop.EventBacklog{Events: 50, Age: 9}, map[string]outboxop.EventBacklog{"g": {Events: 10, Age: 1}})
+	all.add("o.aside", outboxop.EventBacklog{Events: 100, Dropped: 2}, nil)
 	all.moveTo(r)
 	if got, want := r.Consumers[Name{"o.aside", "g"}], (Counts{Waiting: 111, Failed: 2, Oldest: 5 * time.Millisecond}); got != want {
 		t.Errorf("consumer: %+v, want %+v", got, want)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 )
 
 const (
@@ -24,7 +24,7 @@ type outbox struct {
 }
 
 // add adds a part. A consumer group has all events ahead of it in the parts that it has not begun.
-func (all outboxes) add(name string, whole op.EventBacklog, byGroup map[string]op.EventBacklog) {
+func (all outboxes) add(name string, whole outboxop.EventBacklog, byGroup map[string]outboxop.EventBacklog) {
 	o := all[name]
 	if o == nil {
 		o = &outbox{consumers: map[string]Counts{}}
@@ -46,7 +46,7 @@ func (all outboxes) add(name string, whole op.EventBacklog, byGroup map[string]o
 	o.whole, o.unhandled = o.whole.plus(countsOf(whole)), o.unhandled+unhandled
 }
 
-func countsOf(b op.EventBacklog) Counts {
+func countsOf(b outboxop.EventBacklog) Counts {
 	return Counts{Waiting: b.Events, Failed: b.Dropped, Oldest: time.Duration(b.Age) * time.Millisecond}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/saga"
 )
@@ -35,7 +36,7 @@ func surveyGroup(ctx context.Context, cfg Config, group uint64) (r Report, ok bo
 	for slot := range uint16(op.Slots) {
 		if placed.GroupOf(slot) == group {
 			s.addQueues(ctx, slot, r)
-			s.each(ctx, slot, op.OutboxKind, func(v op.View, k op.Keyed) { parts.add(op.OutboxBacklog(v, k)) })
+			s.each(ctx, slot, op.OutboxKind, func(v op.View, k op.Keyed) { parts.add(outboxop.OutboxBacklog(v, k)) })
 			if len(parts) > maxOutboxes {
 				parts.moveTo(r)
 			}
@@ -56,7 +57,7 @@ func OldestEvents(ctx context.Context, cfg Config, groups []uint64) map[string]t
 				continue
 			}
 			s.each(ctx, slot, op.OutboxKind, func(v op.View, k op.Keyed) {
-				name, whole, _ := op.OutboxBacklog(v, k)
+				name, whole, _ := outboxop.OutboxBacklog(v, k)
 				if whole.Events > 0 {
 					ages[name] = max(ages[name], countsOf(whole).Oldest)
 				}

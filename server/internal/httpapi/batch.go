@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/text/document"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -111,7 +112,7 @@ type writtenDocument struct {
 
 // setMany writes several records in one transaction.
 func (c *call) setMany(doc pairsDocument) (answer, *problem) {
-	var txn op.Txn
+	var txn txnop.Txn
 	for i, d := range doc.Items {
 		o, err := d.Op()
 		if err != nil {
@@ -138,7 +139,7 @@ func (c *call) deleteMany(doc keysDocument) (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	var txn op.Txn
+	var txn txnop.Txn
 	for _, key := range keys {
 		txn.Then = append(txn.Then, op.Delete{Key: key})
 	}
@@ -156,7 +157,7 @@ func (c *call) deleteMany(doc keysDocument) (answer, *problem) {
 }
 
 // changeMany executes a transaction that only writes, and returns the result for each key.
-func (c *call) changeMany(list string, txn op.Txn) ([]writtenDocument, *problem) {
+func (c *call) changeMany(list string, txn txnop.Txn) ([]writtenDocument, *problem) {
 	if len(txn.Then) == 0 || len(txn.Then) > op.MaxTxnKeys {
 		return nil, invalid(list, "there are %d; one request takes 1 to %d", len(txn.Then), op.MaxTxnKeys)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -180,11 +181,11 @@ func (p *problem) nothingDone() bool {
 }
 
 // change executes a transaction in one group. With an idempotency key, it is applied once.
-func (c *call) change(txn op.Txn) op.Result {
+func (c *call) change(txn txnop.Txn) op.Result {
 	if c.once == nil {
 		return c.commit(txn)
 	}
-	res, doubted := c.repeat(op.Once{Key: c.once.answerKey(c.hash().SlotAt(txn, 0)), Mark: c.once.mark[:], TTL: c.once.ttl, Txn: txn, Rationed: true})
+	res, doubted := c.repeat(txnop.Once{Key: c.once.answerKey(c.hash().SlotAt(txn, 0)), Mark: c.once.mark[:], TTL: c.once.ttl, Txn: txn, Rationed: true})
 	c.once.doubted = c.once.doubted || doubted
 	if res.Err == nil && res.Found {
 		return c.replay(res.Value)
@@ -210,7 +211,7 @@ func (c *call) keptIfFenced(slot uint16, res op.Result) op.Result {
 
 // replay returns a stored answer.
 func (c *call) replay(kept []byte) op.Result {
-	mark, res, err := op.SplitKept(kept)
+	mark, res, err := txnop.SplitKept(kept)
 	switch {
 	case err != nil:
 		return op.Fail(&op.Error{Message: "the answer that was kept is damaged: " + err.Error()})

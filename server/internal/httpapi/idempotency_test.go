@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // wantReplay fails the test unless again is first's answer, told to be a replay.
@@ -100,7 +101,7 @@ func TestRepeatGetsTheFirstAnswer(t *testing.T) {
 func TestLargeAnswersAreNotKept(t *testing.T) {
 	t.Parallel()
 	f := startFront(t, Config{})
-	f.put("{a}large", strings.Repeat("v", op.MaxKept), 0)
+	f.put("{a}large", strings.Repeat("v", txnop.MaxKept), 0)
 	read := func(other string) write {
 		return write{"POST", "/-/transactions", `{"then":[{"get":{"key":"{a}large"}},{"add":{"key":"` + other + `"}}]}`, nil}
 	}
@@ -113,7 +114,7 @@ func TestLargeAnswersAreNotKept(t *testing.T) {
 	for f.node.GroupOf(elsewhere) == f.node.GroupOf("{a}") {
 		elsewhere += "b"
 	}
-	if r := read(elsewhere).send(c, "Idempotency-Key: k2"); r.status != 200 || len(r.body) < op.MaxKept {
+	if r := read(elsewhere).send(c, "Idempotency-Key: k2"); r.status != 200 || len(r.body) < txnop.MaxKept {
 		t.Fatalf("%d, %d bytes", r.status, len(r.body))
 	}
 	if r := read(elsewhere).send(c, "Idempotency-Key: k2"); r.status != 200 || len(r.body) > 100 || r.header.Get(replayedHeader) != "true" {
@@ -189,7 +190,7 @@ func TestKeyStandsOn(t *testing.T) {
 	c.send("DELETE", "/missing", "", "Idempotency-Key: delete").wantProblem(t, 404, "not-found")
 	c.send("PUT", "/k", "v", "Idempotency-Key: delete").wantProblem(t, 422, "key-reused")
 	f.node.meet(func(req op.Request) *op.Error {
-		if _, once := req.Op.(op.Once); once {
+		if _, once := req.Op.(txnop.Once); once {
 			return op.UnknownOutcome("lost")
 		}
 		return nil
@@ -242,7 +243,7 @@ func TestPassingFailuresAreNotRemembered(t *testing.T) {
 	c.send("POST", "/k", `{"value":1}`, key).wantProblem(t, 422, "invalid")
 	down := true
 	f.node.meet(func(req op.Request) *op.Error {
-		if _, once := req.Op.(op.Once); once && down {
+		if _, once := req.Op.(txnop.Once); once && down {
 			return op.Unavailable("no leader")
 		}
 		return nil
@@ -268,8 +269,8 @@ func TestLostAnswerIsFoundAgain(t *testing.T) {
 			f := startFront(t, Config{})
 			var lost atomic.Bool
 			f.node.meet(func(req op.Request) *op.Error {
-				o, isTxn := req.Op.(op.Txn)
-				if _, once := req.Op.(op.Once); !once && !(isTxn && o.Spans()) || lost.Swap(true) {
+				o, isTxn := req.Op.(txnop.Txn)
+				if _, once := req.Op.(txnop.Once); !once && !(isTxn && o.Spans()) || lost.Swap(true) {
 					return nil
 				}
 				f.node.Do(req)

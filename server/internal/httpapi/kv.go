@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/media"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/text/document"
 )
 
@@ -147,7 +148,7 @@ func (c *call) delete() (answer, *problem) {
 // changeKey executes o on the call's key if the condition holds. The operations in beside run in
 // the same entry, and have keys in the same slot. The result is that of o.
 func (c *call) changeKey(cond op.Cond, o op.Op, beside ...op.Op) op.Result {
-	txn := op.Txn{Then: append([]op.Op{o}, beside...)}
+	txn := txnop.Txn{Then: append([]op.Op{o}, beside...)}
 	if cond.Kind != op.CondNone {
 		txn.Compares = []op.Compare{{Key: c.key, Cond: cond}}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/text/document"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -38,7 +39,7 @@ func (c *call) under() *api.Client {
 // commit executes a write, under the lock that the request names.
 func (c *call) commit(o op.Op) op.Result {
 	if len(c.body) > budget.LongValue {
-		err := c.client.account.Admit(op.ClaimOf(o, c.reads.User))
+		err := c.client.account.Admit(opcodec.ClaimOf(o, c.reads.User))
 		if refusal, refused := errors.AsType[*op.Error](err); refused {
 			return op.Fail(refusal)
 		}

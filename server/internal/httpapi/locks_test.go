@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 	"github.com/ringraft/ringraft/internal/op/sealed"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -307,7 +308,7 @@ func TestListsOfLocksCount(t *testing.T) {
 	f := startFront(t, Config{Memory: memory})
 	for i := range 400 {
 		name := fmt.Appendf(nil, "%0*d", op.MaxName, i)
-		if res := f.node.Do(op.Request{Op: op.Acquire{Name: name, Units: 1, Of: 1, TTL: op.MaxLease}}); res.Err != nil {
+		if res := f.node.Do(op.Request{Op: lockop.Acquire{Name: name, Units: 1, Of: 1, TTL: op.MaxLease}}); res.Err != nil {
 			t.Fatal(res.Err)
 		}
 	}

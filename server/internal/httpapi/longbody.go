@@ -13,6 +13,8 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/claim"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/text/document"
 )
 
@@ -117,7 +119,7 @@ func (c *call) claimOf(body []byte) claim.Claim {
 	switch c.action.takes {
 	case bytesType:
 		cond, exact := c.precondition.cond()
-		described := op.ClaimOf(op.Set{Key: c.key, Value: body, Cond: cond}, c.reads.User)
+		described := opcodec.ClaimOf(op.Set{Key: c.key, Value: body, Cond: cond}, c.reads.User)
 		described.Uncertain = described.Uncertain || !exact
 		return described
 	case "Transaction", "Pairs", "Set", "Command":
@@ -129,11 +131,11 @@ func (c *call) claimOf(body []byte) claim.Claim {
 func (c *call) claimOfDocument(body []byte) claim.Claim {
 	var doc bodyOutline
 	_ = json.Unmarshal(body, &doc) // the action reports what is wrong
-	var txn op.Txn
+	var txn txnop.Txn
 	for _, w := range doc.writes(c.key) {
 		txn.Then = append(txn.Then, w.op(body))
 	}
-	described := op.ClaimOf(txn, c.reads.User)
+	described := opcodec.ClaimOf(txn, c.reads.User)
 	described.Uncertain = described.Uncertain || len(doc.If) > 0 || c.precondition.given()
 	return described
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 func TestManyKeysAreSetReadAndDeleted(t *testing.T) {
@@ -66,7 +67,7 @@ func TestTransactionIsTriedAgainWhileOthersHoldLocks(t *testing.T) {
 	f := startFront(t, Config{})
 	ids := map[string]bool{}
 	f.node.meet(func(req op.Request) *op.Error {
-		if txn, ok := req.Op.(op.Txn); ok && len(ids) < 3 {
+		if txn, ok := req.Op.(txnop.Txn); ok && len(ids) < 3 {
 			ids[string(txn.ID)] = true
 			return op.Locked([]byte("k1"))
 		}

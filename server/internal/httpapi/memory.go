@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -101,7 +102,7 @@ func (c *call) countedCluster() *api.Client {
 
 // isShortRead reports whether a read only looks for something to fetch.
 func isShortRead(o op.Read) bool {
-	events, readsEvents := o.(op.ReadEvents)
+	events, readsEvents := o.(outboxop.ReadEvents)
 	return op.PatienceOf(o) > 0 || readsEvents && events.Limit == 0
 }
 

@@ -8,6 +8,9 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/claim"
 	"github.com/ringraft/ringraft/internal/memory/commitmemory"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/text/document"
 )
 
@@ -43,12 +46,12 @@ func (c *call) transact(doc document.Transaction) (answer, *problem) {
 	return jsonAnswer(http.StatusOK, newOutcome(c.hash(), txn, res)), nil
 }
 
-func (c *call) reserveCommit(txn op.Txn) *problem {
+func (c *call) reserveCommit(txn txnop.Txn) *problem {
 	long := c.isLongTransaction(len(c.body))
 	if !long && !commitmemory.HasManyKeys(txn) {
 		return nil
 	}
-	held, err := commitmemory.Reserve(c.client.account, txn, long, func() claim.Claim { return op.ClaimOf(txn, c.reads.User) })
+	held, err := commitmemory.Reserve(c.client.account, txn, long, func() claim.Claim { return opcodec.ClaimOf(txn, c.reads.User) })
 	if err != nil {
 		return c.bodyProblem(err)
 	}
@@ -59,7 +62,7 @@ func (c *call) reserveCommit(txn op.Txn) *problem {
 	return nil
 }
 
-func newOutcome(hash op.Hash, txn op.Txn, res op.Result) outcomeDocument {
+func newOutcome(hash op.Hash, txn txnop.Txn, res op.Result) outcomeDocument {
 	doc := outcomeDocument{Met: !res.Unmet}
 	ran := txn.Then
 	if res.Unmet {
@@ -86,13 +89,13 @@ func newResultDocument(hash op.Hash, o op.Op, res op.Result) resultDocument {
 	case op.Has(o, op.Counts):
 		doc.Number = &res.Number
 	case o.Code() == op.CodeEmit:
-		doc.ID = op.EventID(hash.SlotOf(o.(op.Emit).Key), uint64(res.Number))
+		doc.ID = outboxop.EventID(hash.SlotOf(o.(outboxop.Emit).Key), uint64(res.Number))
 	}
 	return doc
 }
 
 // changeAll executes a transaction. If the request has an idempotency key, it is applied once.
-func (c *call) changeAll(txn op.Txn) op.Result {
+func (c *call) changeAll(txn txnop.Txn) op.Result {
 	if c.once == nil || len(txn.Else) > 0 || c.server.cfg.Cluster.InOneGroup(txn) && !c.server.cfg.Cluster.Oversized(txn) {
 		return c.change(txn)
 	}
@@ -109,10 +112,10 @@ func (c *call) changeAll(txn op.Txn) op.Result {
 // answer's record to the transaction, in the slot of the first key. The results are not known when
 // the transaction commits, so this record says only that it was done. Then done stores the results
 // with another write, and returns the result of the call.
-func (c *call) keepWithin(txn *op.Txn) (done func(op.Result) op.Result) {
+func (c *call) keepWithin(txn *txnop.Txn) (done func(op.Result) op.Result) {
 	slot := c.hash().SlotAt(txn, 0)
 	key := c.once.answerKey(slot)
-	pending := op.Kept(c.once.mark[:], op.Result{})
+	pending := txnop.Kept(c.once.mark[:], op.Result{})
 	ops := len(txn.Then)
 	txn.Compares = append(txn.Compares, op.Compare{Key: key, Cond: op.Cond{Kind: op.CondAbsent}})
 	txn.Then = append(txn.Then, op.Set{Key: key, Value: pending, TTL: c.once.ttl, Rationed: true})
@@ -127,7 +130,7 @@ func (c *call) keepWithin(txn *op.Txn) (done func(op.Result) op.Result) {
 		if len(res.Results) > ops { // else they were lost on the way
 			res.Results = res.Results[:ops]
 			// If they have too much, or this fails, a repeat tells that it was done, without them.
-			if kept := op.Kept(c.once.mark[:], op.Result{Results: res.Results}); len(kept) <= op.MaxKept {
+			if kept := txnop.Kept(c.once.mark[:], op.Result{Results: res.Results}); len(kept) <= txnop.MaxKept {
 				c.do(op.Set{
 					Key: key, Value: kept, KeepTTL: true, Rationed: true, Cond: op.Cond{Kind: op.CondValue, Value: pending},
 				})

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // Step is the shortest time between two samples.
@@ -48,7 +48,7 @@ func (h *History) Advance(nodes int) (due bool) {
 }
 
 // Record adds the sample for the time since the last call. capacity is the cluster's limit in bytes.
-func (h *History) Record(now time.Time, capacity int64, nodes []op.NodeStatus) {
+func (h *History) Record(now time.Time, capacity int64, nodes []clusterop.NodeStatus) {
 	next := newReading(now, nodes)
 	h.mu.Lock()
 	defer h.mu.Unlock()

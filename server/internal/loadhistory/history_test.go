@@ -6,18 +6,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 	"github.com/ringraft/ringraft/rule"
 )
 
 // node returns a status in which all counters are n.
-func node(id string, n uint64) op.NodeStatus {
-	rules := &op.RuleReport{Rules: []rule.Status{{Usage: rule.Usage{Hits: n, Misses: n}}}}
-	return op.NodeStatus{Node: id, Answered: int64(n), Replicas: []op.ReplicaStatus{{Group: 1, Applied: n, Keys: int64(n), Evicted: n, Rules: rules}}}
+func node(id string, n uint64) clusterop.NodeStatus {
+	rules := &clusterop.RuleReport{Rules: []rule.Status{{Usage: rule.Usage{Hits: n, Misses: n}}}}
+	return clusterop.NodeStatus{Node: id, Answered: int64(n), Replicas: []clusterop.ReplicaStatus{{Group: 1, Applied: n, Keys: int64(n), Evicted: n, Rules: rules}}}
 }
 
-func sampleOf(before, now []op.NodeStatus) Sample {
+func sampleOf(before, now []clusterop.NodeStatus) Sample {
 	var h History
 	h.Record(time.Unix(1, 0), 0, before)
 	h.Record(time.Unix(3, 0), 0, now)
@@ -25,9 +25,9 @@ func sampleOf(before, now []op.NodeStatus) Sample {
 }
 
 func TestRatesFollowTheCountersOfEachNode(t *testing.T) {
-	down := op.NodeStatus{Node: "b", State: "down"}
+	down := clusterop.NodeStatus{Node: "b", State: "down"}
 	for name, c := range map[string]struct {
-		before, now op.NodeStatus
+		before, now clusterop.NodeStatus
 		requests    map[string]float32
 		reads       float32
 	}{
@@ -37,7 +37,7 @@ func TestRatesFollowTheCountersOfEachNode(t *testing.T) {
 		"restarts":   {node("b", 100), node("b", 2), map[string]float32{"a": 10, "b": 0}, 10},
 		"catches up": {node("b", 20), node("b", 120), map[string]float32{"a": 10, "b": 50}, 60},
 	} {
-		got := sampleOf([]op.NodeStatus{node("a", 100), c.before}, []op.NodeStatus{node("a", 120), c.now})
+		got := sampleOf([]clusterop.NodeStatus{node("a", 100), c.before}, []clusterop.NodeStatus{node("a", 120), c.now})
 		want := Sample{Time: 3000, Requests: c.requests, Hits: c.reads, Misses: c.reads, Evicted: 10, Keys: 120}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("b %s: %+v; want %+v", name, got, want)
@@ -56,7 +56,7 @@ func TestLatencyIsThatOfTheStepAndNotRounded(t *testing.T) {
 		counts.Add(time.Duration(us) * time.Microsecond)
 	}
 	counts.AddTo(&now)
-	s := sampleOf([]op.NodeStatus{{Durations: before}}, []op.NodeStatus{{Durations: now}})
+	s := sampleOf([]clusterop.NodeStatus{{Durations: before}}, []clusterop.NodeStatus{{Durations: now}})
 	if s.Median != 1500 || math.Abs(float64(s.P99)-2970) > 100 {
 		t.Errorf("median %v µs, p99 %v µs; want 1500 and about 2970", s.Median, s.P99)
 	}

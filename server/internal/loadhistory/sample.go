@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 )
 
@@ -40,7 +40,7 @@ type replicaCounters struct {
 	keys, bytes                             int64
 }
 
-func newReading(at time.Time, nodes []op.NodeStatus) reading {
+func newReading(at time.Time, nodes []clusterop.NodeStatus) reading {
 	r := reading{at, map[string]nodeCounters{}, map[uint64]map[string]replicaCounters{}}
 	for _, node := range nodes {
 		if node.State == "down" {

@@ -19,6 +19,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/memstore"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -52,11 +54,11 @@ func must[T any](value T, err error) T {
 func newRecorder(t testing.TB, sole bool, keys Keys) *recorder {
 	r := &recorder{t: t, store: memstore.New(nil), state: raftfsm.New(raftfsm.Config{}), sole: sole}
 	r.archive = must(Create(t.Context(), r.store, "c1", epoch)).WithKeys(keys)
-	r.apply(0, op.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Corrected: true, LikeRedis: true, Routine: true, Compact: true}})
+	r.apply(0, groupop.Configure{Settings: op.GroupSettings{MaxBytes: 1 << 30, Corrected: true, LikeRedis: true, Routine: true, Compact: true}})
 	r.beginTimeline()
 	m := placement.Map{Slots: slices.Repeat([]uint64{1}, op.Slots)}
 	must(r.archive.PutConfig(t.Context(), epoch, EncodeConfig(m)))
-	r.point(0, op.PointPeriodic)
+	r.point(0, clusterop.PointPeriodic)
 	return r
 }
 
@@ -129,7 +131,7 @@ func (r *recorder) count(from, to int) {
 			r.base()
 		}
 		if n%20 == 0 {
-			r.point(n, op.PointPeriodic)
+			r.point(n, clusterop.PointPeriodic)
 		}
 	}
 }
@@ -193,10 +195,10 @@ func TestATimeOutsideTheArchiveNamesTheNearest(t *testing.T) {
 	r.beginTimeline()
 	r.count(31, 40)
 	for when, want := range map[When]string{
-		{Time: second(-1)}:      "begins later; the nearest good time is 2023-11-14T22:13:20.000Z",
-		{Time: second(25)}:      "has a gap there; the nearest good times are 2023-11-14T22:13:40.000Z and 2023-11-14T22:13:50.000Z",
-		{Time: second(41)}:      "ends earlier; the nearest good time is 2023-11-14T22:14:00.000Z",
-		{Before: op.PointFlush}: "has no flush",
+		{Time: second(-1)}:             "begins later; the nearest good time is 2023-11-14T22:13:20.000Z",
+		{Time: second(25)}:             "has a gap there; the nearest good times are 2023-11-14T22:13:40.000Z and 2023-11-14T22:13:50.000Z",
+		{Time: second(41)}:             "ends earlier; the nearest good time is 2023-11-14T22:14:00.000Z",
+		{Before: clusterop.PointFlush}: "has no flush",
 	} {
 		_, _, err := stateAt(t.Context(), readerOf(t, r.store.Objects()), when)
 		if !errors.Is(err, ErrNotRestorable) || !strings.Contains(err.Error(), want) {
@@ -347,7 +349,7 @@ var flushAll = op.Flush{Slots: []uint16{0}, Databases: 1<<16 - 1}
 
 func TestASuspendedGroupHasItsOldRecords(t *testing.T) {
 	r := newRecorder(t, true, Keys{})
-	r.apply(1, set("n", 1), op.Suspend{Restore: 9})
+	r.apply(1, set("n", 1), groupop.Suspend{Restore: 9})
 	r.segment()
 	must(checkCount(t, r.store.Objects(), second(1)))
 }
@@ -358,10 +360,10 @@ func TestHistoryHasEachChange(t *testing.T) {
 	r.apply(1, set("k", "old"))
 	r.apply(3, set("k", "a"), set("other", 1), set("k", "b"))
 	r.apply(4, op.Expire{Key: key, TTL: 2000})
-	r.apply(8, op.Sweep{Limit: 9})
+	r.apply(8, groupop.Sweep{Limit: 9})
 	r.apply(9, op.Element{Key: key, Name: []byte("rpush"), Args: bytes.Fields([]byte("x y"))})
 	r.apply(10, flushAll)
-	r.apply(11, op.Sweep{Limit: 9})
+	r.apply(11, groupop.Sweep{Limit: 9})
 	r.apply(12, set("k", strings.Repeat("long", 1000)))
 	r.segment()
 	r.apply(20, set("k", "late"))

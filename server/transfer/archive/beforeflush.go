@@ -11,6 +11,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -52,14 +54,14 @@ func (r *Reader) flushesOfScope() (found []*Flush) {
 }
 
 func (r *Reader) noFlush() error {
-	what := op.PointFlush
+	what := clusterop.PointFlush
 	if db, single := r.Scope.Databases.Single(); single {
 		what += fmt.Sprint(" of database ", db)
 	}
 	if !r.Scope.isWhole() {
 		what += " with such keys"
 	}
-	return r.noEvent(op.PointFlush, what)
+	return r.noEvent(clusterop.PointFlush, what)
 }
 
 // chooseFlush needs a catalog for the time of the newest flush of the scope.
@@ -134,7 +136,7 @@ func (r *Reader) doubt(why string, flushes ...*Flush) error {
 
 // findDatabases reads them from the log if only the point of a flush is known. They stay unknown if its keys were deleted one by one.
 func (r *Reader) findDatabases(ctx context.Context, f *Flush) error {
-	i := slices.IndexFunc(r.catalog.points, func(p PointName) bool { return p.Time == f.Time && p.Reason == op.PointFlush })
+	i := slices.IndexFunc(r.catalog.points, func(p PointName) bool { return p.Time == f.Time && p.Reason == clusterop.PointFlush })
 	if !f.Databases.IsEmpty() || i < 0 {
 		return nil
 	}
@@ -155,13 +157,13 @@ func (r *Reader) flushBehind(ctx context.Context, m Mark, time int64) (flushNote
 	if ch == nil {
 		return flushNote{}, nil
 	}
-	next := slices.IndexFunc(r.catalog.listed, func(p PointName) bool { return p.Time > time && p.Reason == op.PointFlush })
+	next := slices.IndexFunc(r.catalog.listed, func(p PointName) bool { return p.Time > time && p.Reason == clusterop.PointFlush })
 	if next >= 0 {
 		end = min(end, r.catalog.listed[next].Time-1)
 	}
 	var first flushNote
 	err := r.eachEntry(ctx, ch.between(m.Index, untilTime(end)), func(e logEntry) {
-		head, _ := op.DecodeEntry(e.command) // a replay reports the error
+		head, _ := opcodec.DecodeEntry(e.command) // a replay reports the error
 		if first.Index != 0 || e.index <= m.Index || head.Time > end {
 			return
 		}
@@ -258,7 +260,7 @@ func (r *Reader) beforeFlush(ctx context.Context, f *Flush) (in *Instant, err er
 func (r *Reader) atPointOf(ctx context.Context, f *Flush) (*Instant, error) {
 	previous := cmp.Or(f.previous, new(Flush))
 	for _, name := range slices.Backward(r.catalog.points) {
-		if name.Reason != op.PointFlush || name.Time > f.Time+noteSkew || name.Time <= max(previous.Time, f.Time-flushDelay) {
+		if name.Reason != clusterop.PointFlush || name.Time > f.Time+noteSkew || name.Time <= max(previous.Time, f.Time-flushDelay) {
 			continue
 		}
 		p, err := r.loadPoint(ctx, name)

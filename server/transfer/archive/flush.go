@@ -11,6 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -130,7 +132,7 @@ func databasesOf(f raftfsm.Flush) database.Set {
 
 // eachCommand ends at a damaged one, which a replay reports. It returns the head of the entry.
 func eachCommand(command []byte, visit func(op.Command) (more bool)) op.Entry {
-	entry, err := op.DecodeEntry(command)
+	entry, err := opcodec.DecodeEntry(command)
 	for err == nil && entry.Len() > 0 {
 		c, err := entry.Next()
 		if err != nil || !visit(c) {
@@ -251,7 +253,7 @@ func joinFlushes(notes []flushNote, points []PointName) (flushes []*Flush) {
 		flushes[open+i].add(n)
 	}
 	for _, p := range points {
-		if p.Reason == op.PointFlush && !hasNote(notes, p) {
+		if p.Reason == clusterop.PointFlush && !hasNote(notes, p) {
 			flushes = append(flushes, &Flush{Time: p.Time})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -25,7 +26,7 @@ func keysBefore(r *recorder, scope Scope, when When) string {
 	return strings.Join(slices.Sorted(maps.Keys(values)), " ")
 }
 
-var beforeFlush = When{Before: op.PointFlush}
+var beforeFlush = When{Before: clusterop.PointFlush}
 
 func TestBeforeFlushHasEveryWriteUpToTheFlush(t *testing.T) {
 	for _, c := range []struct{ release12, point bool }{{true, true}, {false, true}, {false, false}} {
@@ -33,7 +34,7 @@ func TestBeforeFlushHasEveryWriteUpToTheFlush(t *testing.T) {
 		r.release12 = c.release12
 		r.apply(1, set("a", 1))
 		if c.point {
-			r.point(1, op.PointFlush)
+			r.point(1, clusterop.PointFlush)
 		}
 		r.apply(1, set("b", 2))
 		r.apply(2, set("c", 3), flushAll, set("d", 4))
@@ -49,7 +50,7 @@ func TestBeforeFlushMeansTheLastThatRemovedKeysOfTheScope(t *testing.T) {
 		r := newRecorder(t, true, Keys{})
 		r.release12 = release12
 		flush := func(at, db int) {
-			r.point(at, op.PointFlush)
+			r.point(at, clusterop.PointFlush)
 			r.apply(at, flushDB(db))
 			r.segment()
 		}
@@ -95,7 +96,7 @@ func TestBeforeFlushNamesTheChoicesIfItIsInDoubt(t *testing.T) {
 	r.apply(30, set("new", 1), flushDB(0))
 	r.apply(40, set("n", 1))
 	r.beginTimeline()
-	r.point(40, op.PointPeriodic)
+	r.point(40, clusterop.PointPeriodic)
 	if got := keysBefore(r, Scope{Databases: database.Only(0)}, beforeFlush); !strings.Contains(got, "a gap in the archive may hide a later flush") {
 		t.Errorf("after a gap: got %q", got)
 	}
@@ -151,7 +152,7 @@ func TestTheStateBeforeAFlushOutlastsTheSizeLimitForADay(t *testing.T) {
 	}
 	prune(30 * day) // by one clock
 	for at := 260; at < 61+int(day.Seconds()); at += 60 {
-		r.point(at, op.PointPeriodic)
+		r.point(at, clusterop.PointPeriodic)
 	}
 	prune(day)
 	status := must(readerOf(t, r.store.Objects()).Status(t.Context()))

@@ -8,7 +8,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // This file chooses the instant for a time that somebody asks for.
@@ -76,7 +76,7 @@ func (r *Reader) Choose(ctx context.Context, when When) (*Instant, error) {
 	flushes := r.flushesOfScope()
 	i := slices.IndexFunc(flushes, func(f *Flush) bool { return when.Time != 0 && f.Time == time })
 	switch {
-	case when.Before == op.PointFlush:
+	case when.Before == clusterop.PointFlush:
 		in, err = r.chooseFlush(ctx)
 	case i >= 0:
 		in, err = r.beforeFlush(ctx, flushes[i])
@@ -127,7 +127,7 @@ func (r *Reader) timeOf(when When, points []PointName) (int64, error) {
 	if when.Time != 0 {
 		return r.calendar.logTime(when.Time-r.calendar.offsetOf(when.Time), points), nil
 	}
-	if when.Before == op.PointFlush {
+	if when.Before == clusterop.PointFlush {
 		flushes := r.flushesOfScope()
 		if len(flushes) == 0 {
 			return 0, r.noFlush()
@@ -192,7 +192,7 @@ func (r *Reader) instantAt(ctx context.Context, time int64) (*Instant, error) {
 		}
 		in.targets = append(in.targets, target{Timeline: m.Timeline, bound: untilIndex(m.Index), digest: m.Digest})
 	}
-	if point.Reason == op.PointFlush && len(point.Marks) == 1 {
+	if point.Reason == clusterop.PointFlush && len(point.Marks) == 1 {
 		err = in.advanceToFlush(ctx)
 	}
 	return in, err

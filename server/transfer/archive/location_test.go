@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/integration/testkit/memstore"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 func TestAnotherClusterGetsAFolderOfItsOwn(t *testing.T) {
@@ -22,7 +22,7 @@ func TestAnotherClusterGetsAFolderOfItsOwn(t *testing.T) {
 		}
 		before := r.store.Objects()
 		created := must(Create(t.Context(), r.store, "c2", second(1)))
-		must(created.PutPoint(t.Context(), Point{Time: second(999), Reason: op.PointPeriodic, Marks: []Mark{{}}}))
+		must(created.PutPoint(t.Context(), Point{Time: second(999), Reason: clusterop.PointPeriodic, Marks: []Mark{{}}}))
 		must(0, created.Prune(t.Context(), Limits{Now: second(999), MaxBytes: 1}))
 		for name, content := range before {
 			if !bytes.Equal(r.store.Objects()[name], content) {
@@ -60,7 +60,7 @@ func TestTheLatestStateIsThatOfTheClusterWithTheData(t *testing.T) {
 		for i, one := range c.clusters {
 			p := one.last
 			p.Time = second(one.ended)
-			p.Reason = op.PointPeriodic
+			p.Reason = clusterop.PointPeriodic
 			p.Marks = []Mark{{}}
 			must(must(Create(t.Context(), store, fmt.Sprint("c", i), second(one.began))).PutPoint(t.Context(), p))
 		}

@@ -92,7 +92,7 @@ func (s Segment) continues(index uint64) bool { return s.After <= index && index
 // PointName is what the name of a point tells.
 type PointName struct {
 	Time   int64
-	Reason string // see op.PointFlush
+	Reason string // see clusterop.PointFlush
 	groups int    // 0: the groups could not be marked, so it only tells the time of a flush or the like
 	size   int64
 }

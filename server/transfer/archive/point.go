@@ -8,13 +8,14 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
 // Points and configurations are JSON. A point is never encrypted: it has no records, and nodes read it to prune the archive.
 
 // maxDocument is how many bytes of JSON are read.
-const maxDocument = 8 * op.MaxConfig
+const maxDocument = 8 * clusterop.MaxConfig
 
 // Point is one instant of the whole cluster.
 type Point struct {
@@ -60,7 +61,7 @@ func (a *Archive) readDocument(ctx context.Context, name string, document any) e
 
 // config is what an archive has of the cluster map.
 type config struct {
-	Configuration []byte            `json:"configuration"` // as in op.Saved
+	Configuration []byte            `json:"configuration"` // as in clusterop.Saved
 	Slots         []uint64          `json:"slots"`
 	Parents       map[uint64]uint64 `json:"parents"`
 }

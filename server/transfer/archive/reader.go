@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/transfer/headroom"
 )
 
@@ -122,21 +122,21 @@ func (r *Reader) Status(ctx context.Context) (Status, error) {
 	s := Status{Spans: r.calendar.wallSpans(c.spans), Problems: r.missing(), Objects: c.objects, Bytes: c.bytes}
 	for _, p := range c.listed {
 		s.Groups = max(s.Groups, p.groups)
-		if p.Reason != op.PointFlush && slices.Contains(eventReasons(), p.Reason) {
+		if p.Reason != clusterop.PointFlush && slices.Contains(eventReasons(), p.Reason) {
 			s.Events = append(s.Events, Event{Time: r.calendar.wallTime(p.Time), Reason: p.Reason})
 		}
 	}
 	for _, f := range r.flushes {
 		shown := *f
 		shown.Time = r.calendar.wallTime(f.Time)
-		s.Events = append(s.Events, Event{Time: shown.Time, Reason: op.PointFlush, Flush: &shown})
+		s.Events = append(s.Events, Event{Time: shown.Time, Reason: clusterop.PointFlush, Flush: &shown})
 	}
 	slices.SortStableFunc(s.Events, func(a, b Event) int { return cmp.Compare(a.Time, b.Time) })
 	return s, nil
 }
 
 func eventReasons() []string {
-	return []string{op.PointFlush, op.PointRestore, op.PointReplace, op.PointUndo}
+	return []string{clusterop.PointFlush, clusterop.PointRestore, clusterop.PointReplace, clusterop.PointUndo}
 }
 
 // missing describes the objects that the catalog lacks.

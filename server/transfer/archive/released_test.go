@@ -7,7 +7,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/transfer/backup"
 	"github.com/ringraft/ringraft/server/transfer/objectstore"
 )
@@ -22,11 +22,11 @@ func TestFormat1OpensWhole(t *testing.T) {
 		t.Errorf("got %+v, want 26 entries and 21 digests", report)
 	}
 	for when, want := range map[When]string{
-		{Time: 1798524089053}:   "12",
-		{Time: 1798524095000}:   "32",
-		{Before: op.PointFlush}: "42",
-		{Before: op.PointUndo}:  "",
-		{}:                      "526",
+		{Time: 1798524089053}:          "12",
+		{Time: 1798524095000}:          "32",
+		{Before: clusterop.PointFlush}: "42",
+		{Before: clusterop.PointUndo}:  "",
+		{}:                             "526",
 	} {
 		values, _, err := stateAt(t.Context(), r, when)
 		if got := values["a"] + values["b"] + values["c"]; got != want || err != nil {

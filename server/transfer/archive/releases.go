@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 )
 
 // This file finds the keys that clients may have released as locks after an instant. It reads the log, and replays nothing.
@@ -93,7 +95,7 @@ func (c *catalog) flushesAt(time int64) bool {
 		if p.Time > time+flushSkew {
 			break
 		}
-		if p.Reason == op.PointFlush {
+		if p.Reason == clusterop.PointFlush {
 			return true
 		}
 	}
@@ -105,12 +107,12 @@ const flushSkew = 100
 
 // eachOperation visits the operations of an entry, also those within transactions. It ends at one that it cannot read.
 func eachOperation(command []byte, visit func(time int64, o op.Op)) {
-	entry, err := op.DecodeEntry(command)
+	entry, err := opcodec.DecodeEntry(command)
 	for err == nil && entry.Len() > 0 {
 		c, err := entry.Next()
 		if err != nil {
 			return
 		}
-		op.EachPart(c.Op, func(part op.Op) { visit(entry.Time, part) })
+		opcodec.EachPart(c.Op, func(part op.Op) { visit(entry.Time, part) })
 	}
 }

@@ -10,6 +10,9 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterid"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/server/transfer/headroom"
 )
@@ -110,7 +113,7 @@ func (p *replay) applySegment(segment packedSegment, to bound, before beforeEntr
 		if !whole || e.index <= p.index {
 			return nil
 		}
-		head, _ := op.DecodeEntry(e.command) // apply reports the error
+		head, _ := opcodec.DecodeEntry(e.command) // apply reports the error
 		whole = to.includes(e.index, head.Time)
 		if !whole {
 			return nil
@@ -146,7 +149,7 @@ func (p *replay) reserve(e logEntry) error {
 	bytes := 2 * int64(len(e.command))
 	if p.arena.Overflows() { // otherwise the heap has more room than all pieces take
 		eachOperation(e.command, func(_ int64, o op.Op) {
-			staged, _ := o.(op.Staged)
+			staged, _ := o.(txnop.Staged)
 			replace, _ := o.(op.Replace)
 			bytes += int64(staged.Pieces+replace.Pieces) * pieceBytes
 		})
@@ -180,7 +183,7 @@ func (p *replay) reopenSlots() error {
 		return nil
 	}
 	var entry op.EntryBuilder
-	entry.Add(op.AppendCommand(nil, op.Command{Op: op.EndSplit{Change: line.Split}}))
+	entry.Add(op.AppendCommand(nil, op.Command{Op: groupop.EndSplit{Change: line.Split}}))
 	return p.apply(logEntry{p.index + 1, entry.Build(0, nil)})
 }
 

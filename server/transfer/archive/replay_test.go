@@ -16,6 +16,9 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/server/transfer/headroom"
 )
 
@@ -35,7 +38,7 @@ func guardedReader(t *testing.T, objects map[string][]byte, free int64) *Reader 
 // fullCache returns the archive of a group that evicts, with values of all sizes. A base is in the middle of its log.
 func fullCache(t *testing.T, limit int64) map[string][]byte {
 	r := newRecorder(t, true, Keys{})
-	r.apply(0, op.Configure{Settings: op.GroupSettings{MaxBytes: limit, Epoch: 1, Corrected: true, LikeRedis: true, Routine: true, Compact: true}})
+	r.apply(0, groupop.Configure{Settings: op.GroupSettings{MaxBytes: limit, Epoch: 1, Corrected: true, LikeRedis: true, Routine: true, Compact: true}})
 	random := rand.New(rand.NewPCG(1, 2))
 	for step := range 6000 {
 		key := fmt.Append(nil, "k", random.IntN(3000))
@@ -57,7 +60,7 @@ func fullCache(t *testing.T, limit int64) map[string][]byte {
 			r.base()
 		}
 	}
-	r.point(2, op.PointPeriodic)
+	r.point(2, clusterop.PointPeriodic)
 	return r.store.Objects()
 }
 
@@ -85,7 +88,7 @@ func oneEntryForAllKeys(t *testing.T, size int64) map[string][]byte {
 	}
 	r.apply(1, expirations...)
 	r.segment()
-	r.point(2, op.PointPeriodic)
+	r.point(2, clusterop.PointPeriodic)
 	return r.store.Objects()
 }
 
@@ -136,7 +139,7 @@ func TestAShortageOfMemoryIsNoDamage(t *testing.T) {
 		if inBase {
 			r.base()
 		}
-		r.point(2, op.PointPeriodic)
+		r.point(2, clusterop.PointPeriodic)
 		objects := r.store.Objects()
 		t.Run(fmt.Sprint("in the base: ", inBase), func(t *testing.T) {
 			_, err := digestsOf(t, guardedReader(t, objects, 4*mib), func() {})
@@ -176,9 +179,9 @@ func TestReleasesAreSingleDeletionsAfterTheInstant(t *testing.T) {
 	r := newRecorder(t, true, Keys{})
 	r.apply(1, op.Delete{Key: []byte("earlier")})
 	r.apply(3, op.Delete{Key: []byte("deleted")}, set("written", 1), op.Expire{Key: []byte("shortened"), TTL: 1})
-	r.apply(4, op.Txn{Then: []op.Op{op.Delete{Key: []byte("scripted")}}}, op.MDelete{Keys: keys("pair", 2)}, op.MDelete{Keys: keys("cleanup", 17)})
+	r.apply(4, txnop.Txn{Then: []op.Op{op.Delete{Key: []byte("scripted")}}}, op.MDelete{Keys: keys("pair", 2)}, op.MDelete{Keys: keys("cleanup", 17)})
 	r.segment()
-	r.point(5, op.PointFlush)
+	r.point(5, clusterop.PointFlush)
 	r.apply(6, op.MDelete{Keys: keys("flushed", 2)})
 	r.segment()
 	releases := func() (got []string, complete bool) {

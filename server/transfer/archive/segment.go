@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -77,7 +77,7 @@ func (w *SegmentWriter) Add(index uint64, command []byte) error {
 }
 
 // AddLast is Add for a long command that ends the segment. Put packs it while the store reads, and makes no copy. first must be
-// enough for [op.DecodeEntry]. rest has the other bytes, and may be nil.
+// enough for [opcodec.DecodeEntry]. rest has the other bytes, and may be nil.
 func (w *SegmentWriter) AddLast(index uint64, first []byte, rest *io.LimitedReader) error {
 	w.last = &io.LimitedReader{R: bytes.NewReader(first), N: int64(len(first))}
 	if rest != nil {
@@ -89,7 +89,7 @@ func (w *SegmentWriter) AddLast(index uint64, first []byte, rest *io.LimitedRead
 
 // announce writes what stands before a command, given its first bytes.
 func (w *SegmentWriter) announce(index uint64, first []byte, length int64) error {
-	entry, err := op.DecodeEntry(first)
+	entry, err := opcodec.DecodeEntry(first)
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", index, err)
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/server/transfer/backup"
 )
@@ -31,9 +33,9 @@ func TestAShiftedHashKeepsItsPagesAndWallTimes(t *testing.T) {
 	}
 	var file bytes.Buffer
 	must(0, writeSnapshot(source, &file))
-	apply(target, now+by, op.SetClock{WallOffset: -by})
+	apply(target, now+by, groupop.SetClock{WallOffset: -by})
 	_, err := raftfsm.Read(&file, backup.Shifted(op.XXHash, by, func(slot uint16, records []op.Adopted) error {
-		apply(target, now+by, op.Adopt{OnSlot: slot, Records: records})
+		apply(target, now+by, groupop.Adopt{OnSlot: slot, Records: records})
 		return nil
 	}))
 	ends := op.Elements{Key: key, Name: []byte("hash|ends")}
@@ -47,7 +49,7 @@ func TestAShiftedHashKeepsItsPagesAndWallTimes(t *testing.T) {
 func TestAPointThatIsAheadOfAGroupFindsItsBase(t *testing.T) {
 	r := newRecorder(t, false, Keys{})
 	r.count(1, 10)
-	r.point(3600, op.PointPeriodic)
+	r.point(3600, clusterop.PointPeriodic)
 	r.count(11, 30)
 	values, _, err := stateAt(t.Context(), readerOf(t, r.store.Objects()), When{Time: second(3600)})
 	if err != nil || values["n"] != "10" {
@@ -59,7 +61,7 @@ func TestARaisedLogOffsetPrunesNothingEarly(t *testing.T) {
 	r := newRecorder(t, false, Keys{})
 	r.count(1, 60)
 	must(0, r.archive.PutOffsets(t.Context(), second(3670), Offsets{Log: 3_600_000}))
-	r.point(3670, op.PointPeriodic)
+	r.point(3670, clusterop.PointPeriodic)
 	for _, horizon := range []int64{second(20), second(70)} {
 		must(0, r.archive.Prune(t.Context(), Limits{Now: horizon}))
 		spans := must(readerOf(t, r.store.Objects()).Status(t.Context())).Spans

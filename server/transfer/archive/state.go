@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterid"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/server/transfer/backup"
 )
@@ -91,12 +92,12 @@ func (in *Instant) WriteBackup(ctx context.Context, out io.Writer, configuration
 		return err
 	}
 	offset := in.reader.calendar.newest().Wall // deadlines have moved with each step since
-	saved := op.Saved{Cluster: in.reader.Cluster, Time: in.ClusterTime() + offset, WallOffset: offset}
-	if len(configuration) <= op.MaxConfig {
+	saved := clusterop.Saved{Cluster: in.reader.Cluster, Time: in.ClusterTime() + offset, WallOffset: offset}
+	if len(configuration) <= clusterop.MaxConfig {
 		saved.Config = configuration
 	}
 	for _, t := range in.targets {
-		saved.Groups = append(saved.Groups, op.SavedGroup{Group: t.Group})
+		saved.Groups = append(saved.Groups, clusterop.SavedGroup{Group: t.Group})
 	}
 	if err := w.Begin(saved); err != nil {
 		return err

@@ -24,6 +24,7 @@ import (
 	"sync"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer/objectstore"
 	"github.com/ringraft/ringraft/shard/source"
@@ -163,7 +164,7 @@ func (l lentLog) Retain(index uint64) {
 }
 
 // Status implements [source.Archiver].
-func (a *Archiver) Status() *op.ArchiveStatus {
+func (a *Archiver) Status() *clusterop.ArchiveStatus {
 	d, _ := a.current()
 	if d == nil {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/source"
@@ -45,7 +46,7 @@ type answer struct {
 
 	Point  int64 `codec:"point,omitempty"`  // the time of the new point
 	Stored int64 `codec:"stored,omitempty"` // the time of the last one in the store
-	Newest int64 `codec:"newest,omitempty"` // see op.ArchiveStatus
+	Newest int64 `codec:"newest,omitempty"` // see clusterop.ArchiveStatus
 
 	Archive    string `codec:"archive,omitempty"`    // the ID of the one that the node sees
 	Encrypts   bool   `codec:"encrypts,omitempty"`   // the node has recipients
@@ -142,7 +143,7 @@ func (d *destination) askLeader(ctx context.Context, c call) (reply answer, lead
 func (d *destination) point(ctx context.Context, reason string) (int64, error) {
 	request := call{Reason: reason}
 	if reason == source.PartialFlush {
-		request = call{Reason: op.PointFlush, Master: d.cfg.Node}
+		request = call{Reason: clusterop.PointFlush, Master: d.cfg.Node}
 	}
 	reply, err := d.ask(ctx, d.cluster.Leader(metaGroup), request)
 	return reply.Point, err

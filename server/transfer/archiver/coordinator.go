@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer/archive"
@@ -57,7 +57,7 @@ func (c *coordinator) run(ctx context.Context) {
 		if time.Since(marked) < pointPeriod && (epoch == present || time.Since(marked) < solePeriod) {
 			continue
 		}
-		_, err := c.addPoint(ctx, op.PointPeriodic, "")
+		_, err := c.addPoint(ctx, clusterop.PointPeriodic, "")
 		if err == nil {
 			epoch = present
 			marked = time.Now()
@@ -98,7 +98,7 @@ func (c *coordinator) addPoint(ctx context.Context, reason, master string) (time
 		c.flush.add(master)
 		return c.flush.point, nil
 	}
-	if reason == op.PointFlush && !c.queue.takesFlushPoint() {
+	if reason == clusterop.PointFlush && !c.queue.takesFlushPoint() {
 		return 0, nil
 	}
 	p, keys, err := c.mark(ctx)
@@ -106,12 +106,12 @@ func (c *coordinator) addPoint(ctx context.Context, reason, master string) (time
 		p, keys, err = c.mark(ctx)
 	}
 	switch {
-	case err != nil && (reason == op.PointPeriodic || reason == op.PointRequested || reason == op.PointUndo):
+	case err != nil && (reason == clusterop.PointPeriodic || reason == clusterop.PointRequested || reason == clusterop.PointUndo):
 		return 0, err
-	case err == nil && reason == op.PointFlush && keys == 0:
+	case err == nil && reason == clusterop.PointFlush && keys == 0:
 		return p.Time, nil // a repeated flush must not hide the first one
 	}
-	if reason == op.PointFlush {
+	if reason == clusterop.PointFlush {
 		c.flush = clusterFlush{point: p.Time}
 		c.flush.add(master)
 	}

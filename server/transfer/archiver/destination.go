@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer/archive"
 	"github.com/ringraft/ringraft/server/transfer/objectstore"
@@ -61,7 +61,7 @@ func newDestination(cfg Config, cluster source.Cluster, location string) *destin
 	}
 	d.health.log = cfg.Logger
 	d.health.problems = map[string]string{}
-	d.health.status = op.ArchiveStatus{Location: location, Started: cluster.Now()}
+	d.health.status = clusterop.ArchiveStatus{Location: location, Started: cluster.Now()}
 	d.coordinator = newCoordinator(d)
 	return d
 }
@@ -102,7 +102,7 @@ func (d *destination) run(ctx context.Context) {
 	loops.Wait()
 }
 
-func (d *destination) status() op.ArchiveStatus {
+func (d *destination) status() clusterop.ArchiveStatus {
 	status := d.health.current()
 	status.Stored = d.coordinator.queue.stored.Load()
 	for _, value := range d.replicas.Range {

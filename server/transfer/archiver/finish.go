@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
@@ -62,7 +62,7 @@ func (d *destination) awaitPointOrLater(ctx context.Context, point int64) bool {
 		if stored {
 			return true
 		}
-		_, _ = d.point(ctx, op.PointRequested) // an earlier one may still be stored
+		_, _ = d.point(ctx, clusterop.PointRequested) // an earlier one may still be stored
 	}
 	return false
 }
@@ -71,7 +71,7 @@ func (d *destination) lastPoint(ctx context.Context) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, electionPatience)
 	defer cancel()
 	for {
-		point, err := d.point(ctx, op.PointRequested)
+		point, err := d.point(ctx, clusterop.PointRequested)
 		if err == nil || !tasks.Pause(ctx, pollPause) {
 			return point, err
 		}

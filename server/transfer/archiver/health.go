@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // health collects the outcomes of a node's uploads. It logs one warning when they begin to fail, and one line when all work again.
@@ -15,7 +15,7 @@ type health struct {
 	log *slog.Logger
 
 	mu       sync.Mutex
-	status   op.ArchiveStatus
+	status   clusterop.ArchiveStatus
 	problems map[string]string // by task
 }
 
@@ -71,7 +71,7 @@ func (h *health) newest() int64 {
 	return h.status.Newest
 }
 
-func (h *health) current() op.ArchiveStatus {
+func (h *health) current() clusterop.ArchiveStatus {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	status := h.status

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server/transfer/archive"
@@ -68,7 +68,7 @@ func (q *pointQueue) add(p queuedPoint) {
 		p.bytes += len(p.config)
 	}
 	for len(q.points) > 0 && q.bytes+p.bytes > queueBytes {
-		i := max(slices.IndexFunc(q.points, func(old queuedPoint) bool { return old.Reason == op.PointPeriodic }), 0)
+		i := max(slices.IndexFunc(q.points, func(old queuedPoint) bool { return old.Reason == clusterop.PointPeriodic }), 0)
 		q.bytes -= q.points[i].bytes
 		q.points = slices.Delete(q.points, i, i+1)
 		q.waiting.Add(-1)
@@ -84,7 +84,7 @@ func (q *pointQueue) takesFlushPoint() bool {
 	defer q.mu.Unlock()
 	waiting := 0
 	for i := range q.points {
-		if q.points[i].Reason == op.PointFlush {
+		if q.points[i].Reason == clusterop.PointFlush {
 			waiting++
 		}
 	}
@@ -134,7 +134,7 @@ func (q *pointQueue) store(ctx context.Context, p queuedPoint) error {
 	}
 	err = q.awaitLogs(ctx, store, p.Marks)
 	switch {
-	case errors.Is(err, errInGap) && p.Reason == op.PointPeriodic:
+	case errors.Is(err, errInGap) && p.Reason == clusterop.PointPeriodic:
 		return nil
 	case errors.Is(err, errInGap):
 		p.Marks = nil

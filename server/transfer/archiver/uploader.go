@@ -8,7 +8,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server/transfer/archive"
 )
@@ -301,7 +301,7 @@ func lengthOf(first []byte, rest *io.LimitedReader) int {
 
 // hasWholeHead reports whether the first bytes of an entry reach its commands. Long touches can stand before them.
 func hasWholeHead(first []byte) bool {
-	_, err := op.DecodeEntry(first)
+	_, err := opcodec.DecodeEntry(first)
 	return err == nil
 }
 

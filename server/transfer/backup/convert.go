@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/internal/sys/tempfile"
 	"github.com/ringraft/ringraft/internal/sys/timeshift"
 	"github.com/ringraft/ringraft/lru"
@@ -50,7 +51,7 @@ func (r *Reader) Convert(hash op.Hash, scratch *tempfile.Spool) (*Conversion, er
 	c := &Conversion{Slots: make([]int64, op.Slots), spool: slotSpool{file: scratch}}
 	wallOffset := r.WallOffset - r.Shift.all
 	err := r.Each(func(_ uint16, records []op.Adopted) error {
-		converted, stranded := hash.Rehash(records, c.newID)
+		converted, stranded := groupop.Rehash(hash, records, c.newID)
 		c.Stranded.add(stranded, r.Time-wallOffset)
 		c.Records += len(converted)
 		for _, rec := range converted {

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // copyPatience is how long to wait for more of a copy.
@@ -25,7 +26,7 @@ const copyPatience = 2 * time.Minute
 var ErrCopyGone = fmt.Errorf("the node no longer has its copy, because it was restarted, its disk was full, or an hour has passed; begin a new backup: %w", client.ErrUnavailable)
 
 // Download passes the copy of a group to write, from an offset on.
-func Download(ctx context.Context, c *client.Client, g op.SavedGroup, offset int64, write func([]byte) error) error {
+func Download(ctx context.Context, c *client.Client, g clusterop.SavedGroup, offset int64, write func([]byte) error) error {
 	grown := time.Now()
 	for failures := 0; ; {
 		b, last, err := direct.Of(c).ReadSaved(ctx, g, offset)

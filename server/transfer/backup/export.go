@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -22,7 +23,7 @@ import (
 // Export has the keys of a backup that begin with Prefix.
 type Export struct {
 	Client *client.Client
-	Saved  op.Saved
+	Saved  clusterop.Saved
 	Prefix string
 	// DB is the only database to export, or nil. It becomes database 0 of a dump, and Prefix is one of its names.
 	DB *int
@@ -106,7 +107,7 @@ type exporter struct {
 	found Exported
 }
 
-func (e *exporter) group(ctx context.Context, g op.SavedGroup) error {
+func (e *exporter) group(ctx context.Context, g clusterop.SavedGroup) error {
 	r, w := io.Pipe()
 	var download sync.WaitGroup
 	defer download.Wait()

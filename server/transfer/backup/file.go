@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterid"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -26,19 +27,19 @@ const (
 	Format = "1\n"
 	// formatRedisSlots is Format for a cluster with op.RedisHash. Programs that would take it for op.XXHash refuse it.
 	formatRedisSlots = "2\n"
-	maxPart          = 2 * op.MaxConfig // bytes of the longest part
+	maxPart          = 2 * clusterop.MaxConfig // bytes of the longest part
 	maxGroups        = 1 << 10
 )
 
 // header is the first part of a backup.
 type header struct {
-	op.Saved
+	clusterop.Saved
 	Hash string `json:"hash"` // for other tools; it follows from the cluster's id
 }
 
 // Writer writes a backup.
 type Writer struct {
-	op.Saved
+	clusterop.Saved
 	Group  int   // of Saved.Groups, which comes next
 	Offset int64 // in its snapshot
 
@@ -54,7 +55,7 @@ func NewWriter(out io.Writer) (*Writer, error) {
 }
 
 // Begin writes what comes before the groups.
-func (w *Writer) Begin(saved op.Saved) error {
+func (w *Writer) Begin(saved clusterop.Saved) error {
 	w.Saved = saved
 	hash := clusterid.Hash(saved.Cluster)
 	head, err := json.Marshal(header{saved, hash.String()})
@@ -95,7 +96,7 @@ func (w *Writer) advance(size int) {
 
 // Reader reads a backup.
 type Reader struct {
-	op.Saved
+	clusterop.Saved
 	Shift Shift
 
 	in   *zstd.Decoder

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -51,7 +52,7 @@ func TestSettingsMustSuitTheRecordsAndTheNodes(t *testing.T) {
 		{saved: "durability=memory", from: "target", note: "keeps its durability"},
 	} {
 		plan := NewPlan(Summary{
-			Saved:         op.Saved{Cluster: test.from, Groups: make([]op.SavedGroup, test.groups)},
+			Saved:         clusterop.Saved{Cluster: test.from, Groups: make([]clusterop.SavedGroup, test.groups)},
 			Configuration: mapWith(t, "source", test.saved).Configuration(), HasConfiguration: true,
 			Slots: []int64{10 << 20}, LongestValue: 2 << 20,
 		}, mapWith(t, "target", test.own))

@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/tempfile"
 )
 
@@ -14,7 +16,7 @@ const chunkBytes = 8 << 10
 // The head of a record has its length, and one more than the number of its dictionary or 0. Each has four bytes.
 const headBytes = 8
 
-// slotSpool collects records by slot in a file. Each is stored as a head and an op.Adopt.
+// slotSpool collects records by slot in a file. Each is stored as a head and an groupop.Adopt.
 type slotSpool struct {
 	file         *tempfile.Spool
 	chunks       [op.Slots][]tempfile.Extent
@@ -27,7 +29,7 @@ var errScratchChanged = errors.New("the temporary file has changed")
 func (s *slotSpool) add(slot uint16, rec op.Adopted) {
 	start := len(s.buffered[slot])
 	b := append(s.buffered[slot], make([]byte, headBytes)...)
-	b = op.Append(b, op.Adopt{Records: []op.Adopted{rec}})
+	b = op.Append(b, groupop.Adopt{Records: []op.Adopted{rec}})
 	binary.BigEndian.PutUint32(b[start:], uint32(len(b)-start-headBytes))
 	if rec.Dictionary != nil {
 		binary.BigEndian.PutUint32(b[start+4:], uint32(s.dictionaries.Number(rec.Dictionary)+1))
@@ -58,8 +60,8 @@ func (s *slotSpool) appendDecoded(records []op.Adopted, chunk []byte) ([]op.Adop
 	for len(chunk) >= headBytes {
 		end := min(headBytes+int64(binary.BigEndian.Uint32(chunk)), int64(len(chunk)))
 		dictionary := int64(binary.BigEndian.Uint32(chunk[4:]))
-		decoded, err := op.Decode(chunk[headBytes:end])
-		adopt, ok := decoded.(op.Adopt)
+		decoded, err := opcodec.Decode(chunk[headBytes:end])
+		adopt, ok := decoded.(groupop.Adopt)
 		if err != nil || !ok || len(adopt.Records) != 1 || dictionary > int64(len(s.dictionaries.all)) {
 			return nil, errors.Join(errScratchChanged, err)
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/server/transfer"
 )
 
@@ -45,11 +46,11 @@ func (s *Stranded) add(records []op.Adopted, now int64) {
 		}
 	}
 	for _, part := range parts {
-		s.addOutbox(op.OutboxBacklog(view, part))
+		s.addOutbox(outboxop.OutboxBacklog(view, part))
 	}
 }
 
-func (s *Stranded) addOutbox(name string, whole op.EventBacklog, byGroup map[string]op.EventBacklog) {
+func (s *Stranded) addOutbox(name string, whole outboxop.EventBacklog, byGroup map[string]outboxop.EventBacklog) {
 	if s.outboxes == nil {
 		s.outboxes = map[string]*outboxProgress{}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterid"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/rule"
@@ -13,7 +14,7 @@ import (
 
 // Summary describes a backup that was read and checked.
 type Summary struct {
-	op.Saved
+	clusterop.Saved
 	placement.Configuration
 	// HasConfiguration is false for a backup of release 1.1.0 or earlier. Only its rules and its policy are known, from its groups.
 	HasConfiguration bool

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
@@ -26,7 +27,7 @@ func (a *Server) setDataLoss(ctx context.Context, value string, c meta.Command) 
 }
 
 // checkOnlyCached refuses unless the leader of each group says that it has no lasting data.
-func checkOnlyCached(m placement.Map, nodes []op.NodeStatus) *op.Error {
+func checkOnlyCached(m placement.Map, nodes []clusterop.NodeStatus) *op.Error {
 	const advice = `, and a reset takes locks, queues and protected keys too: keep those in another cluster, or set it to "` +
 		placement.ResetOnLoss + placement.AllowLoss + `" to accept their loss`
 	led := map[uint64]bool{}

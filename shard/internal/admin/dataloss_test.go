@@ -3,7 +3,7 @@ package admin
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -11,15 +11,15 @@ func TestOnlyALeaderWithItsWholeStateRulesOutLastingData(t *testing.T) {
 	t.Parallel()
 	m := placement.Map{Groups: []placement.Group{{ID: 1}}}
 	for name, test := range map[string]struct {
-		replica op.ReplicaStatus
+		replica clusterop.ReplicaStatus
 		refused bool
 	}{
-		"a leader":              {op.ReplicaStatus{Group: 1, Role: "leader"}, false},
-		"a leader with a queue": {op.ReplicaStatus{Group: 1, Role: "leader", Lasting: true}, true},
-		"a leader that replays": {op.ReplicaStatus{Group: 1, Role: "leader", Replaying: true}, true},
-		"a follower":            {op.ReplicaStatus{Group: 1, Role: "follower"}, true},
+		"a leader":              {clusterop.ReplicaStatus{Group: 1, Role: "leader"}, false},
+		"a leader with a queue": {clusterop.ReplicaStatus{Group: 1, Role: "leader", Lasting: true}, true},
+		"a leader that replays": {clusterop.ReplicaStatus{Group: 1, Role: "leader", Replaying: true}, true},
+		"a follower":            {clusterop.ReplicaStatus{Group: 1, Role: "follower"}, true},
 	} {
-		err := checkOnlyCached(m, []op.NodeStatus{{Replicas: []op.ReplicaStatus{test.replica}}})
+		err := checkOnlyCached(m, []clusterop.NodeStatus{{Replicas: []clusterop.ReplicaStatus{test.replica}}})
 		if (err != nil) != test.refused {
 			t.Errorf("%s: got %v; want a refusal: %v", name, err, test.refused)
 		}

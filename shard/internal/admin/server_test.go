@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/group"
 )
@@ -19,7 +20,7 @@ func TestRefusedChangesDoNotFillTheLog(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var text bytes.Buffer
 		a := New(Config{Log: slog.New(slog.NewTextHandler(&text, nil))})
-		req := op.Request{Op: op.SetConfig{Name: "max-bytes", Value: strings.Repeat("9", 1<<20)}}
+		req := op.Request{Op: clusterop.SetConfig{Name: "max-bytes", Value: strings.Repeat("9", 1<<20)}}
 		for range 3 {
 			for range 100 {
 				a.logChange(req, op.Invalid("value", "is wrong"))
@@ -47,7 +48,7 @@ func TestLongClusterOperationsKeepNoClientOut(t *testing.T) {
 	for _, tt := range []struct {
 		op   op.Op
 		done bool
-	}{{op.Hello{}, true}, {op.ClusterMap{}, true}, {op.Status{}, false}} {
+	}{{clusterop.Hello{}, true}, {clusterop.ClusterMap{}, true}, {clusterop.Status{}, false}} {
 		answer := make(chan op.Result, 1)
 		a.Serve(op.Request{Op: tt.op}, group.ReplyFunc(func(res op.Result) { answer <- res }))
 		if res := <-answer; (res.Err == nil) != tt.done || tt.done && len(res.Detail) == 0 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/group"
 )
@@ -86,7 +87,7 @@ func (s *Source) pauseOf(backup string) *pause {
 
 // endPause finishes transactions that were committed before the pause, calls capture, and ends the pause. After an error, the result of
 // capture is worthless.
-func (s *Source) endPause(ctx context.Context, backup string, committed []op.Finish, capture func() error) error {
+func (s *Source) endPause(ctx context.Context, backup string, committed []txnop.Finish, capture func() error) error {
 	p := s.pauseOf(backup)
 	if p == nil {
 		return errPauseOver
@@ -104,7 +105,7 @@ func (s *Source) endPause(ctx context.Context, backup string, committed []op.Fin
 	return err
 }
 
-func (s *Source) captureDuring(ctx context.Context, p *pause, committed []op.Finish, capture func() error) error {
+func (s *Source) captureDuring(ctx context.Context, p *pause, committed []txnop.Finish, capture func() error) error {
 	var entry op.EntryBuilder
 	for _, finish := range committed {
 		if s.group.FSM.Prepared(finish.Attempt) {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
@@ -26,7 +28,7 @@ type fakeProposal struct {
 }
 
 func (r *fakeReplica) Propose(entry []byte, then func(consensus.Result)) {
-	e, err := op.DecodeEntry(entry)
+	e, err := opcodec.DecodeEntry(entry)
 	if err != nil {
 		panic(err)
 	}
@@ -411,10 +413,10 @@ func TestAnAnswerOfAnotherKindIsUnknown(t *testing.T) {
 func TestSlowWritesTellWhereTheirTimeWent(t *testing.T) {
 	for _, tt := range []struct {
 		took time.Duration
-		want op.Stages
+		want clusterop.Stages
 	}{
-		{4 * time.Millisecond, op.Stages{}},
-		{60 * time.Millisecond, op.Stages{Log: 57_000, Apply: 3000}},
+		{4 * time.Millisecond, clusterop.Stages{}},
+		{60 * time.Millisecond, clusterop.Stages{Log: 57_000, Apply: 3000}},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			b, r := startBatcher(t, startFlusher(t))
@@ -427,7 +429,7 @@ func TestSlowWritesTellWhereTheirTimeWent(t *testing.T) {
 			r.pending = nil
 			r.mu.Unlock()
 			f.then(consensus.Result{Index: 1, Answer: make([]op.Result, 1), Applying: 3 * time.Millisecond})
-			if got := op.StagesOf(&replies.all()[0]); got != tt.want {
+			if got := clusterop.StagesOf(&replies.all()[0]); got != tt.want {
 				t.Errorf("after %v: %+v, want %+v", tt.took, got, tt.want)
 			}
 		})

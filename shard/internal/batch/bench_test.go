@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
@@ -14,7 +15,7 @@ import (
 type instantReplica struct{ results []op.Result }
 
 func (r *instantReplica) Propose(entry []byte, then func(consensus.Result)) {
-	e, err := op.DecodeEntry(entry)
+	e, err := opcodec.DecodeEntry(entry)
 	if err != nil {
 		panic(err)
 	}

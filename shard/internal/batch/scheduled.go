@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
-// A scheduled write must be applied at exactly its due time, see [op.DueOf]. It joins the queue when that time has come, behind the writes
+// A scheduled write must be applied at exactly its due time, see [txnop.DueOf]. It joins the queue when that time has come, behind the writes
 // that have arrived before, and ahead of all others. Until it is proposed, no entry gets a later time.
 //
 // So no write gets a time before its arrival, and no time to live is cut short.
@@ -18,7 +19,7 @@ const (
 	// maxLateness is how far the time of an entry may be behind the leader's clock, in ms. After that, a scheduled write misses its time.
 	maxLateness = 250
 	// maxWait is how far ahead a due time may be, in ms.
-	maxWait = op.MaxLead + op.MaxTxnSkew
+	maxWait = txnop.MaxLead + op.MaxTxnSkew
 )
 
 type scheduledWrite struct {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/compressed"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/placement/compresspolicy"
 	"github.com/ringraft/ringraft/shard/internal/group"
@@ -63,7 +64,7 @@ func (c *Compressor) Propose(req *op.Request, propose func(command []byte)) {
 	p := c.currentPolicy()
 	b := c.node.buffers.Get().(*buffer)
 	compress := op.Compressor(func(key, value []byte) []byte { return c.compress(p, b, key, value) })
-	o, changed := compress.Write(req.Op)
+	o, changed := opcodec.Write(compress, req.Op)
 	command := req.Raw
 	if changed {
 		b.command = op.AppendCommand(b.command, op.Command{Session: req.Session, Sequence: req.Sequence, Acknowledged: req.Acknowledged, Op: o})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/compressed"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/placement/compresspolicy"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/group"
@@ -131,7 +132,7 @@ func (c *Compressor) endSample(s *scope, ended *sample, values int, ratio float6
 
 // store does not wait. After a failure, the next attempt learns anew.
 func (c *Compressor) store(d *compressed.Dictionary, ratio float64) {
-	o := op.StoreDictionary{Dictionary: d.Encoded()}
+	o := groupop.StoreDictionary{Dictionary: d.Encoded()}
 	c.group.Propose(o, group.Encode(o), group.ReplyFunc(func(res op.Result) {
 		log := c.group.Log.With("prefix", d.Scope())
 		switch {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/compressed"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/placement/compresspolicy"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/group"
@@ -56,6 +57,6 @@ func (r *retirer) noteUnused(id compressed.ID, since, now time.Time) time.Time {
 
 func (r *retirer) propose(g *group.Group, id compressed.ID) {
 	r.inFlight.Add(1)
-	o := op.RetireDictionary{ID: id}
+	o := groupop.RetireDictionary{ID: id}
 	g.Propose(o, group.Encode(o), group.ReplyFunc(func(op.Result) { r.inFlight.Add(-1) }))
 }

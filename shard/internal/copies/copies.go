@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
@@ -132,7 +133,7 @@ type Part struct {
 }
 
 // Fetch reads a part of a copy on any node.
-func (s *Store) Fetch(ctx context.Context, o op.ReadSaved) (part Part, err error) {
+func (s *Store) Fetch(ctx context.Context, o clusterop.ReadSaved) (part Part, err error) {
 	if o.Node == s.Self {
 		return s.Read(ctx, o), nil
 	}
@@ -143,7 +144,7 @@ func (s *Store) Fetch(ctx context.Context, o op.ReadSaved) (part Part, err error
 
 // Read reads a part of a copy that is here. While the copy is being written, it waits a little for a whole part. So few parts are
 // asked for.
-func (s *Store) Read(ctx context.Context, o op.ReadSaved) Part {
+func (s *Store) Read(ctx context.Context, o clusterop.ReadSaved) Part {
 	ctx, cancel := context.WithTimeout(ctx, consensus.CallTimeout/2)
 	defer cancel()
 	for part := make([]byte, 0, partSize); ; {
@@ -164,7 +165,7 @@ func (s *Store) Read(ctx context.Context, o op.ReadSaved) Part {
 	}
 }
 
-// Result returns the part as the answer to op.ReadSaved.
+// Result returns the part as the answer to clusterop.ReadSaved.
 func (p Part) Result() op.Result {
 	if p.Err != "" {
 		return op.Fail(op.Invalid("name", "cannot be read: %s", p.Err))

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/storage"
 )
@@ -25,7 +25,7 @@ func TestReadersOfACopyWaitForMore(t *testing.T) {
 		}
 		read := func() Part {
 			start := time.Now()
-			part, err := copies.Fetch(t.Context(), op.ReadSaved{Node: "n1", Name: "backup"})
+			part, err := copies.Fetch(t.Context(), clusterop.ReadSaved{Node: "n1", Name: "backup"})
 			if took := time.Since(start); err != nil || took >= consensus.CallTimeout {
 				t.Errorf("%v after %v", err, took)
 			}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/group"
 )
@@ -17,9 +18,9 @@ type Leader struct {
 	clockWatch clockWatch
 	warned     evictionWarning // only the node's maintenance uses it
 
-	sweeping    atomic.Bool // an op.Sweep has no outcome yet
+	sweeping    atomic.Bool // an groupop.Sweep has no outcome yet
 	requeuing   atomic.Bool // an op.Requeue has no outcome yet
-	configuring atomic.Bool // an op.Configure has no outcome yet
+	configuring atomic.Bool // an groupop.Configure has no outcome yet
 }
 
 // NewLeader returns the duties of a replica.
@@ -55,7 +56,7 @@ func (d *Leader) sweep() {
 	if !wasIdle {
 		return
 	}
-	sweep := op.Sweep{Limit: sweepLimit}
+	sweep := groupop.Sweep{Limit: sweepLimit}
 	d.group.Propose(sweep, group.Encode(sweep), group.ReplyFunc(func(res op.Result) {
 		d.sweeping.Store(false)
 		if res.Err == nil && res.Number == sweepLimit {

@@ -3,6 +3,7 @@ package duties
 import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/shard/internal/group"
 )
 
@@ -64,7 +65,7 @@ func (d *Leader) Configure() {
 	if !wasIdle {
 		return
 	}
-	configure := op.Configure{Settings: want}
+	configure := groupop.Configure{Settings: want}
 	d.group.Propose(configure, group.Encode(configure), group.ReplyFunc(func(op.Result) {
 		d.configuring.Store(false)
 	}))

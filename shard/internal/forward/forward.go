@@ -8,6 +8,8 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/heaplimit"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
@@ -72,7 +74,7 @@ func (f *Forwarder) Forward(ctx context.Context, node string, req op.Request) op
 
 // RequestsIn returns for how many requests of clients an operation counts when it is forwarded.
 func RequestsIn(o op.Op) int64 {
-	if series, ok := o.(op.Series); ok {
+	if series, ok := o.(txnop.Series); ok {
 		return int64(len(series.Ops))
 	}
 	_, namesKeys := o.(op.Keyful)
@@ -121,7 +123,7 @@ func forwardTimeout(req op.Request) time.Duration {
 
 // ServeCall serves a request that another node has forwarded, and returns the encoded result. The result counts as memory until ctx ends.
 func (f *Forwarder) ServeCall(ctx context.Context, request []byte) ([]byte, error) {
-	req, err := op.DecodeRequest(request)
+	req, err := opcodec.DecodeRequest(request)
 	if err != nil {
 		refusal := op.Fail(op.Invalid("request", "%v", err))
 		return refusal.AppendTo(nil), nil
@@ -152,7 +154,7 @@ func errTooManyForwarded(limit int64) *op.Error {
 
 // serveEncoded serves a request of another node. It does not forward the request again.
 func (f *Forwarder) serveEncoded(request []byte, reply op.Replier) {
-	req, err := op.DecodeRequest(request)
+	req, err := opcodec.DecodeRequest(request)
 	if err != nil {
 		reply.Reply(op.Fail(op.Invalid("request", "%v", err)))
 		return

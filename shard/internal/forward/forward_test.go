@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
@@ -30,7 +31,7 @@ func (p *scriptedPeers) Call(ctx context.Context, node string, request []byte) (
 	if peercall.Kind(request[0]) != peercall.Serve {
 		return nil, peercall.ErrNotMember
 	}
-	if _, err := op.DecodeRequest(request[1:]); err != nil {
+	if _, err := opcodec.DecodeRequest(request[1:]); err != nil {
 		return nil, err
 	}
 	p.asked = append(p.asked, node)
@@ -162,7 +163,7 @@ func TestEachWriteOfABundleGetsItsOwnResult(t *testing.T) {
 				t.Errorf("a bundle has %d writes", len(writes))
 			}
 			for _, write := range writes {
-				req, _ := op.DecodeRequest(write)
+				req, _ := opcodec.DecodeRequest(write)
 				if req.Sequence%2 == 1 {
 					<-ctx.Done()
 					return nil, ctx.Err()

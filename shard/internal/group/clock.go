@@ -1,6 +1,9 @@
 package group
 
-import "github.com/ringraft/ringraft/internal/op"
+import (
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
+)
 
 // LogTime returns the log time for a new entry, from the cluster time. A leader before this one may have been ahead of it. Then
 // the group's time continues from there at half speed, until this node's clock has caught up. If it stood still, the locks of
@@ -39,7 +42,7 @@ func (g *Group) Now() int64 {
 
 // DueTime returns the due time of a write in log time, or 0.
 func (g *Group) DueTime(o op.Op) int64 {
-	due := op.DueOf(o)
+	due := txnop.DueOf(o)
 	if due == 0 {
 		return 0
 	}

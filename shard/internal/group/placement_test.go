@@ -3,7 +3,7 @@ package group
 import (
 	"testing"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -35,7 +35,7 @@ func TestTheMapTellsHowASplitHasEnded(t *testing.T) {
 		"without the child, and with a change": {7, []placement.Group{group(1, 0, 0, 7)}, true, false},
 	} {
 		end, known := EndOfSplit(line, &placement.Map{Epoch: test.epoch, Groups: test.groups}, 1)
-		if want := (op.EndSplit{Change: 5, Gone: test.gone}); known != test.known || known && end != want {
+		if want := (groupop.EndSplit{Change: 5, Gone: test.gone}); known != test.known || known && end != want {
 			t.Errorf("a map %s: %+v, %t, want %+v, %t", name, end, known, want, test.known)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/rule"
@@ -125,7 +126,7 @@ func (u *reportedUsage) hasTurnedOver(rules []rule.Status, now time.Time) bool {
 	})
 }
 
-// describeRecency returns the value of op.RuleReport.Recency.
+// describeRecency returns the value of clusterop.RuleReport.Recency.
 func (r *Replica) describeRecency() []byte {
 	if !r.Group.Raft.Leads() || !r.Group.Map().Lends() {
 		return nil
@@ -134,7 +135,7 @@ func (r *Replica) describeRecency() []byte {
 }
 
 // describeLoans adds the group's loans to a status, and what the meta leader must know to take them back.
-func (r *Replica) describeLoans(s *op.ReplicaStatus) {
+func (r *Replica) describeLoans(s *clusterop.ReplicaStatus) {
 	m := r.Group.Map()
 	g, _ := m.Group(r.Group.ID)
 	if g.Loans == nil {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -61,9 +61,9 @@ func (h *history) addOnce(e placement.Event, time int64) {
 // repeatedFlush is how long the same flush adds no further event, in ms. Test suites flush before every test.
 const repeatedFlush = 60_000
 
-func (h *history) addFlush(f op.BeginFlush, time int64) {
+func (h *history) addFlush(f clusterop.BeginFlush, time int64) {
 	if !slices.ContainsFunc(h.all(), func(old placement.Event) bool {
-		return old.Kind == placement.Flushed && old.Time > time-repeatedFlush && f == op.BeginFlush{Command: old.Value, User: old.User, Client: old.Client}
+		return old.Kind == placement.Flushed && old.Time > time-repeatedFlush && f == clusterop.BeginFlush{Command: old.Value, User: old.User, Client: old.Client}
 	}) {
 		h.add([]placement.Event{{Kind: placement.Flushed, Value: f.Command, User: f.User, Client: f.Client}}, time)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
@@ -25,7 +26,7 @@ func (m *Master) FailOver(ctx context.Context) *op.Error {
 	if master == g.Self.ID {
 		return m.Resign(ctx).Err()
 	}
-	return g.Peers.Change(ctx, master, peercall.Transfer, op.Transfer{Group: meta.Group}).Err()
+	return g.Peers.Change(ctx, master, peercall.Transfer, clusterop.Transfer{Group: meta.Group}).Err()
 }
 
 // Resign makes another node the master. It fails with op.KindInvalid if none can take over, and with op.KindConflict during a failover.

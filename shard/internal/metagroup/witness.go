@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
@@ -38,7 +39,7 @@ func (m *Replica) yieldAsWitness() error {
 	}
 	voters := slices.Sorted(slices.Values(m.Raft.Voters())) // as the groups of a standalone cluster choose
 	holdsRecords := func(ctx context.Context, node string) bool {
-		var status op.NodeStatus
+		var status clusterop.NodeStatus
 		err := m.Peers.Ask(ctx, node, peercall.Status, struct{}{}, &status)
 		return err == nil && !status.Witness
 	}

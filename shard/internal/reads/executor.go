@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // viewTimeout is how long View waits for entries. After that, it is faster to ask the leader.
@@ -72,7 +73,7 @@ func (rd *Reader) Stamp(keys [][]byte) uint64 {
 }
 
 // CountKeys implements shard.Replicas.CountDatabases.
-func (rd *Reader) CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64, first, last int) (counts []op.DatabaseCount, ok bool) {
+func (rd *Reader) CountKeys(ctx context.Context, group uint64, fresh bool, bound uint64, first, last int) (counts []clusterop.DatabaseCount, ok bool) {
 	r := rd.Replicas.Reads(group)
 	if r == nil || !r.group.Raft.CaughtUp() {
 		return counts, false

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/internal/routing"
@@ -124,7 +125,7 @@ func (r *Replica) readFor(request []byte, now int64, reply op.Replier) op.Result
 
 // decodeRead decodes a request from another node, which must be a read of this group.
 func (r *Replica) decodeRead(request []byte) (op.Request, *op.Error) {
-	req, err := op.DecodeRequest(request)
+	req, err := opcodec.DecodeRequest(request)
 	if err != nil {
 		return req, op.Invalid("request", "%v", err)
 	}

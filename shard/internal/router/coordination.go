@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/batch"
 	"github.com/ringraft/ringraft/shard/internal/forward"
@@ -19,9 +20,9 @@ import (
 
 // coordinate runs a transaction over several groups. If the executor of another node has computed it, that node's replicas learn of the
 // commit together with the answer: its next run reads them.
-func (rt *Router) coordinate(m *placement.Map, o op.Txn, client origin.Origin) op.Result {
+func (rt *Router) coordinate(m *placement.Map, o txnop.Txn, client origin.Origin) op.Result {
 	res := rt.cfg.Coordinator.Run(m, o, client)
-	number := op.ReservationOf(o.Compares)
+	number := txnop.ReservationOf(o.Compares)
 	if number == 0 || txn.IsNumberOf(rt.cfg.Self, number) {
 		return res
 	}
@@ -55,7 +56,7 @@ type localFollowers struct {
 }
 
 // Forward stops waiting when the first group gets another leader.
-func (l localFollowers) Forward(ctx context.Context, groups []uint64, o op.Txn) (res op.Result, sent bool) {
+func (l localFollowers) Forward(ctx context.Context, groups []uint64, o txnop.Txn) (res op.Result, sent bool) {
 	first := l.group(groups[0])
 	if first == nil {
 		return res, false
@@ -113,7 +114,7 @@ func (l localLeaders) ExpectPrepare(group uint64) {
 	}
 }
 
-func (l localLeaders) Finish(id uint64, o op.Finish) <-chan op.Result {
+func (l localLeaders) Finish(id uint64, o txnop.Finish) <-chan op.Result {
 	w := l.leading(id)
 	if w == nil {
 		return nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/health"
@@ -69,7 +70,7 @@ func (rt *Router) Serve(req op.Request, reply op.Replier) {
 		return
 	}
 	if req.Untrusted {
-		rt.checkFence(req, req.Op.(op.Fenced), reply)
+		rt.checkFence(req, req.Op.(txnop.Fenced), reply)
 	} else if req.Level == op.Fresh { // this node may ask another one for the client
 		rt.Answer(req, reply)
 	} else {
@@ -132,7 +133,7 @@ func (rt *Router) ServeHere(req op.Request, reply op.Replier) {
 		}
 		reply.Reply(op.Fail(err))
 	case op.ClassWrite, op.ClassPart:
-		if o, ok := req.Op.(op.Txn); ok && o.Spans() {
+		if o, ok := req.Op.(txnop.Txn); ok && o.Spans() {
 			rt.serveTxn(m, o, reply)
 			return
 		}
@@ -167,7 +168,7 @@ func (rt *Router) route(m *placement.Map, o op.Routed) (*hosting.Replica, *op.Er
 const maxTxns = 1024
 
 // serveTxn coordinates a transaction that has an id. It runs on its own goroutine.
-func (rt *Router) serveTxn(m *placement.Map, o op.Txn, reply op.Replier) {
+func (rt *Router) serveTxn(m *placement.Map, o txnop.Txn, reply op.Replier) {
 	if m.Epoch == 0 {
 		reply.Reply(op.Fail(op.Unavailable("%s", rt.cfg.Health.Trouble(meta.Group))))
 		return

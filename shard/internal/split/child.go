@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
@@ -160,8 +160,8 @@ func (ch *Children) childOf(s SeedRequest) (c placement.Child, wanted bool) {
 }
 
 // fetchWhileWanted ends a copy whose split was aborted. Otherwise the next split would wait for a leader that has died.
-func (ch *Children) fetchWhileWanted(s SeedRequest) func(context.Context, op.ReadSaved) (copies.Part, error) {
-	return func(ctx context.Context, o op.ReadSaved) (copies.Part, error) {
+func (ch *Children) fetchWhileWanted(s SeedRequest) func(context.Context, clusterop.ReadSaved) (copies.Part, error) {
+	return func(ctx context.Context, o clusterop.ReadSaved) (copies.Part, error) {
 		if _, wanted := ch.childOf(s); !wanted {
 			return copies.Part{Err: "the split was given up"}, nil
 		}
@@ -177,7 +177,7 @@ func loadsNoSeed(child placement.Child, node string) bool {
 type copyReader struct {
 	SeedRequest
 	ctx      context.Context
-	fetch    func(context.Context, op.ReadSaved) (copies.Part, error)
+	fetch    func(context.Context, clusterop.ReadSaved) (copies.Part, error)
 	received *atomic.Int64 // bytes, for others to see
 	offset   int64
 	rest     []byte
@@ -201,7 +201,7 @@ func (r *copyReader) Read(b []byte) (int, error) {
 
 // more gets the next bytes, or waits a little if there are none.
 func (r *copyReader) more() error {
-	part, err := r.fetch(r.ctx, op.ReadSaved{Node: r.Node, Name: r.Name, Offset: r.offset})
+	part, err := r.fetch(r.ctx, clusterop.ReadSaved{Node: r.Node, Name: r.Name, Offset: r.offset})
 	if err == nil && part.Err != "" {
 		return errors.New(part.Err)
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -254,7 +256,7 @@ func (p *Parent) sendEntries(ctx context.Context, c *placement.Change, to *Child
 		var entry op.EntryBuilder
 		after := to.From
 		err := p.replica.Entries(after, func(index uint64, command []byte) bool {
-			entry.Add(group.Encode(op.Inherit{After: after, Index: index, Entry: command}))
+			entry.Add(group.Encode(groupop.Inherit{After: after, Index: index, Entry: command}))
 			after = index
 			return entry.Size() < maxEntryBytes
 		})
@@ -286,11 +288,11 @@ func (p *Parent) sendEntries(ctx context.Context, c *placement.Change, to *Child
 // releaseSlots takes the slots away from this group. It returns when that began.
 func (p *Parent) releaseSlots(ctx context.Context, placed placement.Group, to *ChildStatus) (began time.Time, err error) {
 	c := placed.Change.Child
-	split := op.Split{Change: placed.Change.ID, Child: c.Group}
+	split := groupop.Split{Change: placed.Change.ID, Child: c.Group}
 	for _, run := range c.Slots {
-		split.Slots = append(split.Slots, op.SlotRun(run))
+		split.Slots = append(split.Slots, groupop.SlotRun(run))
 	}
-	hold := op.Hold{OnSlot: p.current().Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
+	hold := txnop.Hold{OnSlot: p.current().Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
 	for range splitTries {
 		if res := p.proposeAlone(ctx, hold); res.Err != nil {
 			return began, res.Err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/cachetrace"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/lru"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -111,15 +112,15 @@ func TestKeysThatWereReadOutliveTheOthers(t *testing.T) {
 			l.write(o)
 			l.EndShrink()
 			for range 20 {
-				l.write(op.Sweep{Limit: 512})
+				l.write(groupop.Sweep{Limit: 512})
 			}
 		}
 	}
 	for cause, evict := range map[string]func(*leader){
 		"new keys":      func(l *leader) { l.Set(span(20_000, 30_000)) },
 		"a long value":  func(l *leader) { l.write(op.Set{Key: []byte("long"), Value: make([]byte, 1<<20)}) },
-		"a lower limit": shrink(op.Configure{Settings: op.GroupSettings{MaxBytes: bytesOf(10_000)}}),
-		"a loan":        shrink(op.Evict{Keep: bytesOf(10_000)}),
+		"a lower limit": shrink(groupop.Configure{Settings: op.GroupSettings{MaxBytes: bytesOf(10_000)}}),
+		"a loan":        shrink(groupop.Evict{Keep: bytesOf(10_000)}),
 	} {
 		l := newLeader(21_000)
 		l.Set(span(0, 20_000))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -22,8 +23,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // noLeaders is a node that leads no group.
 type noLeaders struct{}
 
-func (noLeaders) ExpectPrepare(uint64)                      {}
-func (noLeaders) Finish(uint64, op.Finish) <-chan op.Result { return nil }
+func (noLeaders) ExpectPrepare(uint64)                         {}
+func (noLeaders) Finish(uint64, txnop.Finish) <-chan op.Result { return nil }
 
 // exchange is a request that the groups expect, and their reply.
 type exchange struct {
@@ -34,9 +35,9 @@ type exchange struct {
 func describe(o op.Op) string {
 	outcome := map[bool]string{true: "commit", false: "abort"}
 	switch o := o.(type) {
-	case op.Decide:
+	case txnop.Decide:
 		return outcome[o.Commit]
-	case op.Finish:
+	case txnop.Finish:
 		if o.Forget {
 			return "finish and forget " + outcome[o.Commit]
 		}
@@ -48,7 +49,7 @@ func describe(o op.Op) string {
 }
 
 // overTwoGroups returns a map, and a transaction with a key in each of its groups.
-func overTwoGroups(t *testing.T) (*placement.Map, op.Txn) {
+func overTwoGroups(t *testing.T) (*placement.Map, txnop.Txn) {
 	t.Helper()
 	m, err := placement.New("c", []placement.Node{{ID: "n1"}}, 2, 1, placement.Settings{})
 	if err != nil {
@@ -59,7 +60,7 @@ func overTwoGroups(t *testing.T) (*placement.Map, op.Txn) {
 	for m.GroupOf(op.XXHash.SlotOf(a)) == m.GroupOf(op.XXHash.SlotOf(b)) {
 		b[0]++
 	}
-	return &m, op.Txn{ID: make([]byte, op.TxnIDSize), Then: []op.Op{op.Delete{Key: a}, op.Delete{Key: b}}}
+	return &m, txnop.Txn{ID: make([]byte, op.TxnIDSize), Then: []op.Op{op.Delete{Key: a}, op.Delete{Key: b}}}
 }
 
 func TestStepsOfATransaction(t *testing.T) {
@@ -109,10 +110,10 @@ func TestStepsOfATransaction(t *testing.T) {
 }
 
 // quietTickets returns the tickets of a node's executor for the result of overTwoGroups. That of the home group is the first.
-func quietTickets(o op.Txn, node string) []op.Compare {
+func quietTickets(o txnop.Txn, node string) []op.Compare {
 	number := NumberOf(node)
 	other := max(op.XXHash.SlotAt(o, 0), op.XXHash.SlotAt(o, 1))
-	return []op.Compare{op.UnderReservation(op.XXHash.Home(o), number, true), op.UnderReservation(other, number, true)}
+	return []op.Compare{txnop.UnderReservation(txnop.Home(op.XXHash, o), number, true), txnop.UnderReservation(other, number, true)}
 }
 
 // TestTheReplyWaitsForAPartWithoutATicket. Such a part results from a split after the executor's run. Session reads would not wait for it.
@@ -142,7 +143,7 @@ func TestTheReplyWaitsForAPartWithoutATicket(t *testing.T) {
 // failingLeader coordinates for its followers, and fails before Finish.
 type failingLeader struct{ answer op.Result }
 
-func (l failingLeader) Forward(context.Context, []uint64, op.Txn) (op.Result, bool) {
+func (l failingLeader) Forward(context.Context, []uint64, txnop.Txn) (op.Result, bool) {
 	return l.answer, true
 }
 

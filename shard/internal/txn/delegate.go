@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
@@ -14,14 +15,14 @@ import (
 // Followers are the replicas on the coordinator's node that follow other nodes.
 type Followers interface {
 	// Forward sends o to the other node that leads all the groups. It returns false, and sends nothing, if there is no such node.
-	Forward(ctx context.Context, groups []uint64, o op.Txn) (res op.Result, sent bool)
+	Forward(ctx context.Context, groups []uint64, o txnop.Txn) (res op.Result, sent bool)
 	// AwaitFinish waits until a replica has applied an index and has finished its part in an attempt. It returns the index that the replica
 	// has applied. finished is false if ctx ends before that, or if the group gets another leader.
 	AwaitFinish(ctx context.Context, a op.Attempt, prepared op.GroupIndex) (applied uint64, finished bool)
 }
 
 // delegate returns false if this node must coordinate.
-func (t *transaction) delegate(ctx context.Context, followers Followers, o op.Txn) (res op.Result, delegated bool) {
+func (t *transaction) delegate(ctx context.Context, followers Followers, o txnop.Txn) (res op.Result, delegated bool) {
 	if t.acknowledged == nil || !IsNumberOf(t.self, t.attempt.Number) { // a transaction is forwarded only once
 		return res, false
 	}
@@ -48,7 +49,7 @@ func (t *transaction) delegate(ctx context.Context, followers Followers, o op.Tx
 
 // takeOver aborts the attempt unless it is decided, and finishes it.
 func (t *transaction) takeOver(ctx context.Context) op.Result {
-	res := t.do(ctx, consensus.WriteTimeout, t.home, op.Decide{Attempt: t.attempt})
+	res := t.do(ctx, consensus.WriteTimeout, t.home, txnop.Decide{Attempt: t.attempt})
 	if res.Err != nil {
 		return op.Fail(errUndecided(res.Err))
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/messagelog"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // This file gives the Pub/Sub messages of a transaction a place in the order of each group. See package messagelog.
@@ -29,7 +30,7 @@ func cutMessages(ops []op.Op) ([]op.Op, *loggedMessages) {
 }
 
 // placeMessages adds the messages to the home part, and a marker to each other part. Markers have no place among the results.
-func (t *transaction) placeMessages(o op.Txn) {
+func (t *transaction) placeMessages(o txnop.Txn) {
 	if t.messages == nil {
 		return
 	}

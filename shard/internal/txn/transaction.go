@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
@@ -46,7 +47,7 @@ type transaction struct {
 	// reserved is set if an executor has computed the transaction. It gets one attempt, whose number is that of the reservation.
 	reserved bool
 	extra    time.Duration // for each step of a large transaction
-	due      time.Time     // see op.DueOf; zero if there is none
+	due      time.Time     // see txnop.DueOf; zero if there is none
 
 	attempt op.Attempt
 	home    *txnPart
@@ -157,7 +158,7 @@ func (t *transaction) prepare(ctx context.Context) (refusal op.Result, ok bool) 
 	lean := compat.At(t.current().FeatureLevel).LeanParts
 	t.eachOther(func(p *txnPart) {
 		p.doubted = false
-		res := t.do(ctx, stepTimeout, p, op.Prepare{Attempt: t.attempt, Compares: p.compares, Ops: p.ops, Lean: lean})
+		res := t.do(ctx, stepTimeout, p, txnop.Prepare{Attempt: t.attempt, Compares: p.compares, Ops: p.ops, Lean: lean})
 		failed := res.Err != nil || res.Unmet
 		p.results, p.refused = res.Results, failed && !p.doubted
 		if failed {
@@ -192,7 +193,7 @@ func (t *transaction) eachOther(ask func(*txnPart)) {
 // decide asks the home group to apply its part and commit. If that fails, and a request may still arrive, decide asks the group to abort.
 // The answer to that is final.
 func (t *transaction) decide(ctx context.Context) op.Result {
-	commit := op.Decide{Attempt: t.attempt, Commit: true, Compares: t.home.compares, Ops: t.decidedOps()}
+	commit := txnop.Decide{Attempt: t.attempt, Commit: true, Compares: t.home.compares, Ops: t.decidedOps()}
 	for _, p := range t.others {
 		commit.Participants = append(commit.Participants, p.slot)
 		commit.Payload += int64((&op.Result{Results: p.results}).Payload())
@@ -204,7 +205,7 @@ func (t *transaction) decide(ctx context.Context) op.Result {
 	}
 	res := refusal
 	if refused {
-		if res = t.do(ctx, consensus.WriteTimeout, t.home, op.Decide{Attempt: t.attempt}); res.Err != nil {
+		if res = t.do(ctx, consensus.WriteTimeout, t.home, txnop.Decide{Attempt: t.attempt}); res.Err != nil {
 			return op.Fail(errUndecided(res.Err))
 		}
 	}
@@ -236,7 +237,7 @@ func errUndecided(cause *op.Error) *op.Error {
 // drop tells the home group that the transaction was aborted before it was asked to commit. A client that has lost the answer asks there.
 func (t *transaction) drop(ctx context.Context) {
 	if t.ended == nil || !t.ended(op.EndedTxn{ID: t.attempt.ID, Home: t.attempt.Home, Outcome: op.Aborted}) {
-		t.do(ctx, consensus.CallTimeout, t.home, op.Decide{Attempt: t.attempt})
+		t.do(ctx, consensus.CallTimeout, t.home, txnop.Decide{Attempt: t.attempt})
 	}
 }
 
@@ -245,7 +246,7 @@ func (t *transaction) end(ctx context.Context) {
 	if t.ended != nil && t.ended(op.EndedTxn{ID: t.attempt.ID, Home: t.attempt.Home, Outcome: op.Committed}) {
 		return
 	}
-	t.sendLater(ctx, op.Forget{Attempt: t.attempt})
+	t.sendLater(ctx, txnop.Forget{Attempt: t.attempt})
 }
 
 // sendLater sends o in the background. If that fails, the groups' leaders do its work after the deadline.
@@ -268,14 +269,14 @@ func (t *transaction) finish(ctx context.Context, commit bool) bool {
 		res := t.finishPart(ctx, p, commit)
 		if p.versions = res.Items; res.Err != nil {
 			missed.Store(true)
-			t.sendLater(ctx, op.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit})
+			t.sendLater(ctx, txnop.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit})
 		}
 	})
 	return !missed.Load()
 }
 
-func (t *transaction) finishOf(p *txnPart, commit bool) op.Finish {
-	return op.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit, Forget: !p.doubted && t.ended != nil}
+func (t *transaction) finishOf(p *txnPart, commit bool) txnop.Finish {
+	return txnop.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit, Forget: !p.doubted && t.ended != nil}
 }
 
 // finishPart sends Finish, unless the one that is queued on this node succeeds.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/group"
 	"github.com/ringraft/ringraft/shard/internal/reserve"
@@ -68,22 +70,22 @@ func (w *Writer) proposeInOrder(req op.Request, reply op.Replier) {
 	id := uint64(0)
 	passes := w.Group.Reservations.Empty()
 	switch o := req.Op.(type) {
-	case op.Txn:
+	case txnop.Txn:
 		if isReadOnlyTxn(req.Op) {
 			passes = true
 		} else {
-			id = op.ReservationOf(o.Compares)
+			id = txnop.ReservationOf(o.Compares)
 		}
-	case op.Prepare:
+	case txnop.Prepare:
 		defer w.Group.Flusher.Arrived()
-		id = op.ReservationOf(o.Compares)
-	case op.Decide:
-		id = op.ReservationOf(o.Compares)
-	case op.Finish:
+		id = txnop.ReservationOf(o.Compares)
+	case txnop.Decide:
+		id = txnop.ReservationOf(o.Compares)
+	case txnop.Finish:
 		defer w.Group.Reservations.Release(o.Attempt.Number)
 	}
 	switch {
-	case id != 0 && op.PrefixLockOf(req.Op) != nil: // those who have reserved its keys are waiting for it
+	case id != 0 && txnop.PrefixLockOf(req.Op) != nil: // those who have reserved its keys are waiting for it
 		w.Group.Propose(req.Op, req.Raw, reply)
 	case id != 0:
 		w.proposeReserved(id, req, reply)
@@ -98,7 +100,7 @@ func (w *Writer) proposeInOrder(req op.Request, reply op.Replier) {
 // after them. So it is refused, unless an earlier try may have been applied: only the log can answer that.
 func (w *Writer) proposeReserved(id uint64, req op.Request, reply op.Replier) {
 	keys := hashKeys(w.Group.Hash.Keys(req.Op))
-	due := op.DueOf(req.Op)
+	due := txnop.DueOf(req.Op)
 	switch admitted := w.Group.Reservations.Admits(id, keys); {
 	case admitted && req.Op.Code() == op.CodePrepare:
 		w.Group.Reservations.Extend(id, keys, w.timeUntil(due)+preparedLease) // until its Finish, which has the same number
@@ -127,7 +129,7 @@ func (w *Writer) proposeReserved(id uint64, req op.Request, reply op.Replier) {
 
 // timeUntil returns how long a write waits for its due time.
 func (w *Writer) timeUntil(due int64) time.Duration {
-	return time.Duration(min(max(due-w.Group.Clock(), 0), op.MaxLead)) * time.Millisecond
+	return time.Duration(min(max(due-w.Group.Clock(), 0), txnop.MaxLead)) * time.Millisecond
 }
 
 // queueWrite proposes a write behind the reservations of its keys.
@@ -141,7 +143,7 @@ func (w *Writer) queueWrite(req op.Request, reply op.Replier) {
 		reply.Reply(op.Fail(errReserved()))
 	default:
 		raw := bytes.Clone(req.Raw)
-		marks := w.Group.Hash.AppendMarks([]byte{}, req.Op)
+		marks := opcodec.AppendMarks(w.Group.Hash, []byte{}, req.Op)
 		due := w.Group.DueTime(req.Op)
 		w.Group.Reservations.Queue(keys, func() {
 			w.Group.Flusher.Unreserve(size)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/placement"
 )
@@ -32,9 +32,9 @@ func confirmResets(ctx context.Context, cmd *console.Invocation, refusal error) 
 	return direct.Of(cmd.Client).SetConfig(ctx, placement.DataLossSetting, placement.ResetOnLoss+placement.AllowLoss)
 }
 
-func cacheFindings(m placement.Map, nodes []op.NodeStatus) (found []string) {
-	hasLasting := func(n op.NodeStatus) bool {
-		return slices.ContainsFunc(n.Replicas, func(r op.ReplicaStatus) bool { return r.Lasting })
+func cacheFindings(m placement.Map, nodes []clusterop.NodeStatus) (found []string) {
+	hasLasting := func(n clusterop.NodeStatus) bool {
+		return slices.ContainsFunc(n.Replicas, func(r clusterop.ReplicaStatus) bool { return r.Lasting })
 	}
 	if m.Settings.ResetsGroups && slices.ContainsFunc(nodes, hasLasting) {
 		found = append(found, "the cluster has locks, queues or protected keys, and a reset would take them: "+

@@ -16,7 +16,7 @@ import (
 
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/certs"
 )
@@ -226,7 +226,7 @@ Examples:
     --out /etc/ringraft/node-n4    # on n4`,
 		Flags: console.WithClientFlags(append(certFlags(365), &cli.DurationFlag{Name: "valid", Usage: "`TIME` until the token expires", Value: time.Hour})...),
 		Action: con.Action(1, 100, func(ctx context.Context, cmd *console.Invocation, args []string) error {
-			life, valid := certLifetime(&cmd.Flags), cmd.Duration("valid", time.Minute, op.MaxInvitationTTL*time.Millisecond)
+			life, valid := certLifetime(&cmd.Flags), cmd.Duration("valid", time.Minute, clusterop.MaxInvitationTTL*time.Millisecond)
 			authority, err := loadAuthority(cmd)
 			if err != nil {
 				return err
@@ -238,7 +238,7 @@ Examples:
 			if err := cmd.Connect(); err != nil {
 				return err
 			}
-			if err := direct.Of(cmd.Client).Change(ctx, op.Invite{Node: args[0], ID: token.ID(), Sealed: sealed, TTL: valid.Milliseconds()}); err != nil {
+			if err := direct.Of(cmd.Client).Change(ctx, clusterop.Invite{Node: args[0], ID: token.ID(), Sealed: sealed, TTL: valid.Milliseconds()}); err != nil {
 				return fmt.Errorf("inviting %s: %w", console.Quoted(args[0]), err)
 			}
 			return cmd.Show(map[string]string{"node": args[0], "token": token.String()}, token)
@@ -306,7 +306,7 @@ Examples:
 			if err := cmd.Connect(); err != nil {
 				return err
 			}
-			if err := direct.Of(cmd.Client).Change(ctx, op.Revoke{Serial: certs.SerialOf(cert), Ends: cert.NotAfter.UnixMilli()}); err != nil {
+			if err := direct.Of(cmd.Client).Change(ctx, clusterop.Revoke{Serial: certs.SerialOf(cert), Ends: cert.NotAfter.UnixMilli()}); err != nil {
 				return fmt.Errorf("revoking the certificate of %s: %w", certs.NameOf(cert), err)
 			}
 			cmd.Note("the certificate of %s is revoked", certs.NameOf(cert))

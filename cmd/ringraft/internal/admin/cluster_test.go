@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -22,12 +23,12 @@ func TestStatusJoinsTheMapAndTheNodesAnswers(t *testing.T) {
 		},
 		Groups: []placement.Group{{ID: 1, Replicas: []placement.Replica{{Node: "n2"}, {Node: "n1"}, {Node: "n3"}}}, {ID: 2}},
 	}
-	got, err := json.Marshal(NewStatusDocument(m, []op.NodeStatus{
-		{Node: "n1", State: "up", Version: "v1", Replicas: []op.ReplicaStatus{
+	got, err := json.Marshal(NewStatusDocument(m, []clusterop.NodeStatus{
+		{Node: "n1", State: "up", Version: "v1", Replicas: []clusterop.ReplicaStatus{
 			{Group: 0, Role: "leader", Term: 3, Commit: 5, Applied: 5},
 			{Group: 1, Role: "leader", Term: 2, Commit: 90, Applied: 90, Keys: 4, Bytes: 400}, // deposed, and does not know it yet
 		}},
-		{Node: "n2", State: "draining", Redis: "h:22", Replicas: []op.ReplicaStatus{
+		{Node: "n2", State: "draining", Redis: "h:22", Replicas: []clusterop.ReplicaStatus{
 			{Group: 1, Role: "leader", Term: 7, Commit: 100, Applied: 98, Keys: 5, Bytes: 500, Sessions: 2, SessionBytes: 300, Locks: 1, MemoryUsed: 600, MemoryHeld: 700},
 		}},
 		{Node: "n3", State: "down"},
@@ -57,27 +58,27 @@ func TestStatusSaysHowFarMovesAre(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change   placement.Change
-		progress *op.Progress
+		progress *clusterop.Progress
 		want     string
 	}{
 		"a snapshot is on its way": {
 			placement.Change{Add: placement.Replica{Node: "n51"}, Drop: &placement.Replica{Node: "n7"}, Why: "is leaving"},
-			&op.Progress{Step: "copying", Sent: 12 << 30 / 10, Size: 2 << 30, Left: 12_300},
+			&clusterop.Progress{Step: "copying", Sent: 12 << 30 / 10, Size: 2 << 30, Left: 12_300},
 			"group 12: the replica on n7, which is leaving, moves to n51: 1.2 of 2.0 GiB, 13 s left",
 		},
 		"it has just begun": {
 			placement.Change{Add: placement.Replica{Node: "n51"}, Why: "has 2 of 3 replicas"},
-			&op.Progress{Step: "copying", Size: 2 << 20},
+			&clusterop.Progress{Step: "copying", Size: 2 << 20},
 			"group 12, which has 2 of 3 replicas, gets one on n51: 0 B of 2.0 MiB",
 		},
 		"the log is enough": {
 			placement.Change{Add: placement.Replica{Node: "n7"}, Drop: &placement.Replica{Node: "n7"}, Why: "is in quarantine"},
-			&op.Progress{Step: "finishing"},
+			&clusterop.Progress{Step: "finishing"},
 			"group 12: the replica on n7, which is in quarantine, is rebuilt: finishing",
 		},
 		"a group is divided": {
 			placement.Change{Child: &placement.Child{Group: 13, Replicas: []placement.Replica{{Node: "n1"}, {Node: "n4"}}}, Why: "a node would have no replica"},
-			&op.Progress{Step: "copying"},
+			&clusterop.Progress{Step: "copying"},
 			"splitting group 12 onto n1, n4 (a node would have no replica): copying",
 		},
 		"nobody leads": {
@@ -86,12 +87,12 @@ func TestStatusSaysHowFarMovesAre(t *testing.T) {
 		},
 	} {
 		m := placement.Map{Cluster: "c", Epoch: 9, Nodes: []placement.Node{{ID: "n7"}}, Groups: []placement.Group{{ID: 12, Change: &test.change}}}
-		doc := NewStatusDocument(m, []op.NodeStatus{{Node: "n7", Replicas: []op.ReplicaStatus{{Group: 12, Progress: test.progress}}}})
+		doc := NewStatusDocument(m, []clusterop.NodeStatus{{Node: "n7", Replicas: []clusterop.ReplicaStatus{{Group: 12, Progress: test.progress}}}})
 		if got := doc.Changes[0].String(); got != test.want {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
 		}
 	}
-	got, err := json.Marshal(changeDocument{placement.GroupChange{Group: 12, From: "n7", To: "n51", Why: "is leaving"}, op.Progress{Step: "copying", Sent: 1, Size: 2, Left: 3}})
+	got, err := json.Marshal(changeDocument{placement.GroupChange{Group: 12, From: "n7", To: "n51", Why: "is leaving"}, clusterop.Progress{Step: "copying", Sent: 1, Size: 2, Left: 3}})
 	if want := `{"group":12,"from":"n7","to":"n51","why":"is leaving","step":"copying","sent_bytes":1,"total_bytes":2,"left_ms":3}`; err != nil || string(got) != want {
 		t.Errorf("document %s, %v, want %s", got, err, want)
 	}
@@ -168,11 +169,11 @@ func reportStates(s *clitest.Shell, states ...string) {
 }
 
 // inStates returns what nodes in these states tell of themselves. n1 leads all groups. The first replica is of the meta group.
-func inStates(m placement.Map, states ...string) (nodes []op.NodeStatus) {
+func inStates(m placement.Map, states ...string) (nodes []clusterop.NodeStatus) {
 	for i, state := range states {
-		status := op.NodeStatus{Node: m.Nodes[i].ID, State: state}
+		status := clusterop.NodeStatus{Node: m.Nodes[i].ID, State: state}
 		for group := range uint64(len(m.Groups) + 1) {
-			r := op.ReplicaStatus{Group: group, Role: "follower", Term: 1}
+			r := clusterop.ReplicaStatus{Group: group, Role: "follower", Term: 1}
 			if i == 0 {
 				r.Role = "leader"
 			}
@@ -212,18 +213,18 @@ func TestClusterConfig(t *testing.T) {
 
 func TestUpgradeCheckSaysWhatToDoNext(t *testing.T) {
 	t.Parallel()
-	node := func(id, state string, features uint64) op.NodeStatus {
-		return op.NodeStatus{Node: id, State: state, Version: "v", Features: features}
+	node := func(id, state string, features uint64) clusterop.NodeStatus {
+		return clusterop.NodeStatus{Node: id, State: state, Version: "v", Features: features}
 	}
 	for _, tc := range []struct {
-		nodes []op.NodeStatus
+		nodes []clusterop.NodeStatus
 		want  string
 		ready bool
 	}{
-		{[]op.NodeStatus{node("n1", "up", 60), node("n2", "up", 60)}, "nothing to do", false},
-		{[]op.NodeStatus{node("n1", "up", 61), node("n2", "up", 60)}, "update n2", false},
-		{[]op.NodeStatus{node("n1", "up", 61), node("n2", "down", 0)}, "start n2", false},
-		{[]op.NodeStatus{node("n1", "up", 61), node("n2", "full", 61)}, "ringraft cluster upgrade", true},
+		{[]clusterop.NodeStatus{node("n1", "up", 60), node("n2", "up", 60)}, "nothing to do", false},
+		{[]clusterop.NodeStatus{node("n1", "up", 61), node("n2", "up", 60)}, "update n2", false},
+		{[]clusterop.NodeStatus{node("n1", "up", 61), node("n2", "down", 0)}, "start n2", false},
+		{[]clusterop.NodeStatus{node("n1", "up", 61), node("n2", "full", 61)}, "ringraft cluster upgrade", true},
 	} {
 		doc := newUpgradeDocument(placement.Map{FeatureLevel: 60, Settings: placement.Settings{DefaultPolicyChosen: true}}, tc.nodes)
 		if !strings.Contains(doc.Summary, tc.want) || doc.Ready != tc.ready {
@@ -265,9 +266,9 @@ func TestStatusShowsMemoryAndEvictions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		replicas := []op.ReplicaStatus{{Group: 1, Applied: 9, Bytes: c.used, EvictedPersistent: c.evicted}}
+		replicas := []clusterop.ReplicaStatus{{Group: 1, Applied: 9, Bytes: c.used, EvictedPersistent: c.evicted}}
 		var out strings.Builder
-		err = writeStatus(&out, NewStatusDocument(m.WithLimits(), []op.NodeStatus{{Node: "n1", Replicas: replicas}, {Node: "n2", Replicas: replicas}}))
+		err = writeStatus(&out, NewStatusDocument(m.WithLimits(), []clusterop.NodeStatus{{Node: "n1", Replicas: replicas}, {Node: "n2", Replicas: replicas}}))
 		next := "\n\n"
 		if strings.Contains(want, evicting) {
 			next = "\nnote: no forecast for more memory"

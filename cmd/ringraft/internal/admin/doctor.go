@@ -13,8 +13,8 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/data/forecast"
-	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/archivehealth"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/census"
@@ -52,14 +52,14 @@ Examples:
 
 // report is what doctor prints in JSON.
 type report struct {
-	Findings []string          `json:"findings"`
-	Version  string            `json:"version"` // of this program
-	Time     int64             `json:"time"`    // ms since the Unix epoch
-	Status   StatusDocument    `json:"status"`
-	Nodes    []op.NodeStatus   `json:"nodes"`
-	Settings map[string]string `json:"settings"`
-	Events   []placement.Event `json:"events"`
-	Traffic  traffic           `json:"traffic"`
+	Findings []string               `json:"findings"`
+	Version  string                 `json:"version"` // of this program
+	Time     int64                  `json:"time"`    // ms since the Unix epoch
+	Status   StatusDocument         `json:"status"`
+	Nodes    []clusterop.NodeStatus `json:"nodes"`
+	Settings map[string]string      `json:"settings"`
+	Events   []placement.Event      `json:"events"`
+	Traffic  traffic                `json:"traffic"`
 
 	Archive     *archivehealth.Summary `json:"archive,omitempty"`
 	Forecast    *forecast.Curve        `json:"forecast,omitempty"`
@@ -104,8 +104,8 @@ func (r *report) diagnose(m placement.Map) {
 	}
 }
 
-func hasEvicted(n op.NodeStatus) bool {
-	return slices.ContainsFunc(n.Replicas, func(r op.ReplicaStatus) bool { return r.Evicted > 0 })
+func hasEvicted(n clusterop.NodeStatus) bool {
+	return slices.ContainsFunc(n.Replicas, func(r clusterop.ReplicaStatus) bool { return r.Evicted > 0 })
 }
 
 // overview is text for a large cluster.
@@ -144,9 +144,9 @@ const (
 )
 
 // findings returns what is no problem yet, but could become one.
-func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
+func findings(m placement.Map, nodes []clusterop.NodeStatus) (found []string) {
 	add := func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) }
-	answer := slices.DeleteFunc(slices.Clone(nodes), func(n op.NodeStatus) bool { return n.State == down })
+	answer := slices.DeleteFunc(slices.Clone(nodes), func(n clusterop.NodeStatus) bool { return n.State == down })
 	if len(m.Nodes) < 3 {
 		add("the cluster has fewer than three nodes, so it cannot survive the loss of one: add nodes with ringraft server --join")
 	}
@@ -160,7 +160,7 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 	} else if len(answer) == len(m.Nodes) && level > m.FeatureLevel {
 		add("all nodes support a newer feature level: ringraft cluster upgrade enables it, and this cannot be undone")
 	}
-	named := slices.ContainsFunc(answer, func(n op.NodeStatus) bool { return n.Clock.Skew != 0 || n.Clock.Disputed }) // as a problem
+	named := slices.ContainsFunc(answer, func(n clusterop.NodeStatus) bool { return n.Clock.Skew != 0 || n.Clock.Disputed }) // as a problem
 	if first, last := span(answer); !named && last.Time-first.Time > clocksApart {
 		add("the clock of %s is %d s ahead of %s: synchronize them, because a node with a wrong clock does not lead", last.Node, (last.Time-first.Time)/1000, first.Node)
 	}
@@ -190,7 +190,7 @@ func findings(m placement.Map, nodes []op.NodeStatus) (found []string) {
 }
 
 // filesInMemory names the nodes whose data directory is in memory.
-func filesInMemory(nodes []op.NodeStatus) (found []string) {
+func filesInMemory(nodes []clusterop.NodeStatus) (found []string) {
 	for _, n := range nodes {
 		switch {
 		case !n.DataInMemory:
@@ -205,7 +205,7 @@ func filesInMemory(nodes []op.NodeStatus) (found []string) {
 }
 
 // smallDisks names the nodes whose largest replica is larger than the free space.
-func smallDisks(nodes []op.NodeStatus) (found []string) {
+func smallDisks(nodes []clusterop.NodeStatus) (found []string) {
 	for _, n := range nodes {
 		var largest int64
 		for _, r := range n.Replicas {
@@ -221,8 +221,8 @@ func smallDisks(nodes []op.NodeStatus) (found []string) {
 }
 
 // slowness says where the time of a node's last slow requests went.
-func slowness(n op.NodeStatus) string {
-	worst := slices.MaxFunc(n.Slow, func(a, b op.SlowRequest) int { return cmp.Compare(a.Total, b.Total) })
+func slowness(n clusterop.NodeStatus) string {
+	worst := slices.MaxFunc(n.Slow, func(a, b clusterop.SlowRequest) int { return cmp.Compare(a.Total, b.Total) })
 	var waiting, log, applying int64
 	for _, r := range n.Slow {
 		waiting, log, applying = waiting+r.Waiting, log+r.Log, applying+r.Applying
@@ -238,10 +238,10 @@ func slowness(n op.NodeStatus) string {
 }
 
 // span returns the nodes with the earliest and the latest clock.
-func span(nodes []op.NodeStatus) (first, last op.NodeStatus) {
+func span(nodes []clusterop.NodeStatus) (first, last clusterop.NodeStatus) {
 	if len(nodes) == 0 {
 		return first, last
 	}
-	byClock := func(a, b op.NodeStatus) int { return cmp.Compare(a.Time, b.Time) }
+	byClock := func(a, b clusterop.NodeStatus) int { return cmp.Compare(a.Time, b.Time) }
 	return slices.MinFunc(nodes, byClock), slices.MaxFunc(nodes, byClock)
 }

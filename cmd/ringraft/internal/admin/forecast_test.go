@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/internal/data/forecast"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/census"
 )
@@ -34,18 +35,18 @@ func TestAdviceToAddMemoryHasAFigure(t *testing.T) {
 		Default: true, Complete: true, Samples: 10_000, Reads: 10_000, Hits: 3300, Gain: [...]float64{-1000, 0, 2000, 4000}, Unsure: [...]float64{3: 1000},
 		EvictedSamples: 100, Evicted: 100, EvictedAge: 100 * 180_000,
 	}})
-	for want, change := range map[string]func(*placement.Map, *op.ReplicaStatus){
+	for want, change := range map[string]func(*placement.Map, *clusterop.ReplicaStatus){
 		"the hit rate is 33%: expect 53% with twice the memory, and at least 73% with four times; evicted keys were unused for 3 min": nil,
 
-		"no forecast for more memory: too few samples":              func(_ *placement.Map, r *op.ReplicaStatus) { r.Rules.Forecast = nil },
-		"no forecast for more memory: no leader of group 1 answers": func(_ *placement.Map, r *op.ReplicaStatus) { r.Role = "follower" },
+		"no forecast for more memory: too few samples":              func(_ *placement.Map, r *clusterop.ReplicaStatus) { r.Rules.Forecast = nil },
+		"no forecast for more memory: no leader of group 1 answers": func(_ *placement.Map, r *clusterop.ReplicaStatus) { r.Role = "follower" },
 	} {
 		m := placement.Map{FeatureLevel: op.NewestFeatures, Groups: []placement.Group{{ID: 1}}}
-		replica := op.ReplicaStatus{Group: 1, Role: "leader", Bytes: 1 << 30, Limit: 1 << 30, Evicted: 1, EvictedPersistent: 1, Rules: &op.RuleReport{Forecast: counts}}
+		replica := clusterop.ReplicaStatus{Group: 1, Role: "leader", Bytes: 1 << 30, Limit: 1 << 30, Evicted: 1, EvictedPersistent: 1, Rules: &clusterop.RuleReport{Forecast: counts}}
 		if change != nil {
 			change(&m, &replica)
 		}
-		r := report{Nodes: []op.NodeStatus{{Node: "n1", Replicas: []op.ReplicaStatus{replica}}}}
+		r := report{Nodes: []clusterop.NodeStatus{{Node: "n1", Replicas: []clusterop.ReplicaStatus{replica}}}}
 		r.diagnose(m)
 		for _, got := range []string{r.text(), strings.Join(newMemoryStatus(m, r.Nodes).Notes, "\n")} {
 			if !strings.Contains(got, want) {

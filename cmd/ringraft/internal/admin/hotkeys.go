@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/text/document"
 )
 
@@ -55,11 +55,11 @@ Examples:
 }
 
 func pinKey(ctx context.Context, cmd *console.Invocation, args []string) error {
-	return console.Wrapf(direct.Of(cmd.Client).Change(ctx, op.Pin{Key: []byte(args[0])}), "pinning %s", console.Quoted(args[0]))
+	return console.Wrapf(direct.Of(cmd.Client).Change(ctx, clusterop.Pin{Key: []byte(args[0])}), "pinning %s", console.Quoted(args[0]))
 }
 
 func unpinKey(ctx context.Context, cmd *console.Invocation, args []string) error {
-	return console.Wrapf(direct.Of(cmd.Client).Change(ctx, op.Pin{Key: []byte(args[0]), End: true}), "unpinning %s", console.Quoted(args[0]))
+	return console.Wrapf(direct.Of(cmd.Client).Change(ctx, clusterop.Pin{Key: []byte(args[0]), End: true}), "unpinning %s", console.Quoted(args[0]))
 }
 
 func showHotKeys(ctx context.Context, cmd *console.Invocation, _ []string) error {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -108,7 +108,7 @@ func empty(ctx context.Context, cmd *console.Invocation, node, state string, s p
 			return placement.NewPlanner(m, r).Vacate(node, s)
 		})
 	}
-	if err := direct.Of(cmd.Client).Change(ctx, op.SetNode{Node: node, State: state}); err != nil {
+	if err := direct.Of(cmd.Client).Change(ctx, clusterop.SetNode{Node: node, State: state}); err != nil {
 		return fmt.Errorf("changing node %s: %w", console.Quoted(node), err)
 	}
 	return follow(ctx, cmd, func(m placement.Map) (left int, text string) {

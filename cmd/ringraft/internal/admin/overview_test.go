@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
 // fiftyNodes returns a healthy cluster.
-func fiftyNodes(t *testing.T, groups int) (placement.Map, []op.NodeStatus) {
+func fiftyNodes(t *testing.T, groups int) (placement.Map, []clusterop.NodeStatus) {
 	var nodes []placement.Node
 	for i := range 50 {
 		nodes = append(nodes, placement.Node{ID: fmt.Sprintf("n%02d", i), Zone: fmt.Sprint("z", i%3)})
@@ -20,19 +21,19 @@ func fiftyNodes(t *testing.T, groups int) (placement.Map, []op.NodeStatus) {
 		t.Fatal(err)
 	}
 	roles := map[bool]string{true: "leader", false: "follower"}
-	var answers []op.NodeStatus
+	var answers []clusterop.NodeStatus
 	for i, n := range nodes {
-		s := op.NodeStatus{Node: n.ID, State: "up", Version: "1.3.0", Redis: n.ID + ":6379", Replicas: []op.ReplicaStatus{{Role: roles[i == 0]}}}
+		s := clusterop.NodeStatus{Node: n.ID, State: "up", Version: "1.3.0", Redis: n.ID + ":6379", Replicas: []clusterop.ReplicaStatus{{Role: roles[i == 0]}}}
 		for _, id := range m.Replicas(n.ID) {
 			g, _ := m.Group(id)
-			s.Replicas = append(s.Replicas, op.ReplicaStatus{Group: id, Role: roles[g.Replicas[0].Node == n.ID], Limit: 1 << 30, Evicted: 1})
+			s.Replicas = append(s.Replicas, clusterop.ReplicaStatus{Group: id, Role: roles[g.Replicas[0].Node == n.ID], Limit: 1 << 30, Evicted: 1})
 		}
 		answers = append(answers, s)
 	}
 	return m, answers
 }
 
-func newReport(m placement.Map, nodes []op.NodeStatus) report {
+func newReport(m placement.Map, nodes []clusterop.NodeStatus) report {
 	r := report{Status: NewStatusDocument(m, nodes), Nodes: nodes}
 	r.diagnose(m)
 	return r
@@ -46,14 +47,14 @@ func TestStatusShowsWitnessesAndColdReplicas(t *testing.T) {
 	}
 	m.Nodes[2].Witness = true
 	m.Groups[0].Cold = []string{"n3"}
-	node := func(id, role string, r op.ReplicaStatus) op.NodeStatus {
+	node := func(id, role string, r clusterop.ReplicaStatus) clusterop.NodeStatus {
 		r.Group, r.Role, r.Commit = 1, role, 900
-		return op.NodeStatus{Node: id, State: "up", Replicas: []op.ReplicaStatus{{Role: role}, r}}
+		return clusterop.NodeStatus{Node: id, State: "up", Replicas: []clusterop.ReplicaStatus{{Role: role}, r}}
 	}
-	nodes := []op.NodeStatus{
-		node("n1", "leader", op.ReplicaStatus{Applied: 900, Keys: 7}),
-		node("n2", "follower", op.ReplicaStatus{Applied: 900, Keys: 7}),
-		node("n3", "follower", op.ReplicaStatus{Cold: true, Stored: 898}),
+	nodes := []clusterop.NodeStatus{
+		node("n1", "leader", clusterop.ReplicaStatus{Applied: 900, Keys: 7}),
+		node("n2", "follower", clusterop.ReplicaStatus{Applied: 900, Keys: 7}),
+		node("n3", "follower", clusterop.ReplicaStatus{Cold: true, Stored: 898}),
 	}
 	check := func(wanted ...string) {
 		t.Helper()
@@ -71,7 +72,7 @@ func TestStatusShowsWitnessesAndColdReplicas(t *testing.T) {
 	if found := newReport(m, nodes).Findings; len(found) > 0 {
 		t.Errorf("doctor finds %q", found)
 	}
-	nodes[1] = node("n2", "follower", op.ReplicaStatus{Cold: true, Waking: true, Stored: 900})
+	nodes[1] = node("n2", "follower", clusterop.ReplicaStatus{Cold: true, Waking: true, Stored: 900})
 	check("degraded: group 1 has only one copy in memory, on n1", "also: n2 has not loaded group 1", "n2 waking 900 0")
 }
 
@@ -81,7 +82,7 @@ func TestFiftyNodesFitOneScreen(t *testing.T) {
 		m, nodes := fiftyNodes(t, 150)
 		for i := range nodes {
 			if i >= len(nodes)-dead {
-				nodes[i] = op.NodeStatus{Node: nodes[i].Node, State: down}
+				nodes[i] = clusterop.NodeStatus{Node: nodes[i].Node, State: down}
 			}
 		}
 		r := newReport(m, nodes)
@@ -142,7 +143,7 @@ func TestTheOverviewMarksAPartialCount(t *testing.T) {
 
 func TestDoctorNamesARangeThatIsTooSmall(t *testing.T) {
 	t.Parallel()
-	nodes := []op.NodeStatus{{Node: "n1"}, {Node: "n2", MissingPorts: 3}, {Node: "n3", MissingPorts: 1}}
+	nodes := []clusterop.NodeStatus{{Node: "n1"}, {Node: "n2", MissingPorts: 3}, {Node: "n3", MissingPorts: 1}}
 	found := strings.Join(smallRanges(nodes), "\n")
 	if !strings.Contains(found, "2 of 3 nodes, and n2 needs 3 more") || smallRanges(nodes[:1]) != nil {
 		t.Errorf("found %q, and %q without a fault", found, smallRanges(nodes[:1]))
@@ -157,8 +158,8 @@ func TestDoctorNamesFasterWaysThanTheOrderOverGroups(t *testing.T) {
 	}{"": {3, 19}, "--groups 1": {3, 20}, "--resp-order key": {3, 900}, "Redis Cluster clients": {50, 20}} {
 		m, _ := fiftyNodes(t, 4)
 		m.Nodes = m.Nodes[:c.nodes]
-		status := op.NodeStatus{Redis: "n:6379", Answered: 1000, CrossGroupTxns: 10, OrderedCommands: c.ordered}
-		found := newTraffic(m, []op.NodeStatus{status}).findings(m)
+		status := clusterop.NodeStatus{Redis: "n:6379", Answered: 1000, CrossGroupTxns: 10, OrderedCommands: c.ordered}
+		found := newTraffic(m, []clusterop.NodeStatus{status}).findings(m)
 		if len(found) != min(len(want), 1) || !strings.Contains(strings.Join(found, ""), want) {
 			t.Errorf("%+v: got %q, want %q", c, found, want)
 		}

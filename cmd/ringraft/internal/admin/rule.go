@@ -10,7 +10,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/data/rulematch"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/placement"
@@ -212,11 +212,11 @@ func listRules(ctx context.Context, cmd *console.Invocation, _ []string) error {
 	if err != nil {
 		return fmt.Errorf("listing the rules: %w", err)
 	}
-	if op.ApplyingRules(nodes) {
+	if clusterop.ApplyingRules(nodes) {
 		cmd.Note("the rules are still being applied to existing keys, so the counts are incomplete")
 	}
 	all := func(yield func(rule.Status, error) bool) {
-		for _, s := range op.RuleStatuses(m.Rules, m.Settings.Policy(), nodes) {
+		for _, s := range clusterop.RuleStatuses(m.Rules, m.Settings.Policy(), nodes) {
 			s.Compress = s.Compress || m.Settings.Compress
 			if !yield(s, nil) {
 				return

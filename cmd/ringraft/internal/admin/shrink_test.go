@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -39,7 +40,7 @@ func TestShrinkRemovesAllSurplusNodesOrNone(t *testing.T) {
 	if s.Cluster.Served(op.CodeSetNode) != 0 {
 		t.Fatal("a node was changed without a plan")
 	}
-	faultFor := func(change op.SetNode, fault proxy.Fault) {
+	faultFor := func(change clusterop.SetNode, fault proxy.Fault) {
 		s.Cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
 			if req.Op == op.Op(change) {
 				return &fault
@@ -47,10 +48,10 @@ func TestShrinkRemovesAllSurplusNodesOrNone(t *testing.T) {
 			return nil
 		})
 	}
-	faultFor(op.SetNode{Node: "n5", State: "leaving"}, proxy.Fault{Err: op.Invalid("node", "no room")})
+	faultFor(clusterop.SetNode{Node: "n5", State: "leaving"}, proxy.Fault{Err: op.Invalid("node", "no room")})
 	check("4", console.ExitUsage, "the drain is cancelled", all)
 
-	faultFor(op.SetNode{Node: "n4", State: "removed"}, proxy.Fault{Cut: true})
+	faultFor(clusterop.SetNode{Node: "n4", State: "removed"}, proxy.Fault{Cut: true})
 	check("4", console.ExitDone, "n5 is removed", "n1 n2 n3")
 	check("4", console.ExitDone, "no node has to leave", "n1 n2 n3")
 	s.Run(t, "get", "kept").Check(t, console.ExitDone, "1", "")

@@ -4,13 +4,13 @@ import (
 	"testing"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // TestLoadIsThatSinceTheLastLook, also of a node that has started again.
 func TestLoadIsThatSinceTheLastLook(t *testing.T) {
 	t.Parallel()
-	now := op.NodeStatus{Node: "n1", State: "up", Requests: []int64{0, 100, 10, 0, 1}, Replicas: []op.ReplicaStatus{
+	now := clusterop.NodeStatus{Node: "n1", State: "up", Requests: []int64{0, 100, 10, 0, 1}, Replicas: []clusterop.ReplicaStatus{
 		{Group: 0, Role: "leader"}, {Group: 1, Role: "leader", Keys: 5, MemoryHeld: 100}, {Group: 2, Role: "follower", Keys: 7, MemoryHeld: 200},
 	}}
 	for _, tt := range []struct {

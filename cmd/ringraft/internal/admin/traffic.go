@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -34,7 +35,7 @@ type traffic struct {
 	port        string // the cluster port of some node, or ""
 }
 
-func newTraffic(m placement.Map, nodes []op.NodeStatus) traffic {
+func newTraffic(m placement.Map, nodes []clusterop.NodeStatus) traffic {
 	t := traffic{sharded: len(m.Nodes) > m.WantedCopies() && len(m.Groups) > 1}
 	for _, n := range nodes {
 		t.Requests += n.Answered
@@ -108,8 +109,8 @@ func (t traffic) idleNodes(m placement.Map, doc StatusDocument) []string {
 }
 
 // smallRanges returns a finding if some replicas have no cluster port of their own.
-func smallRanges(nodes []op.NodeStatus) []string {
-	var worst op.NodeStatus
+func smallRanges(nodes []clusterop.NodeStatus) []string {
+	var worst clusterop.NodeStatus
 	short := 0
 	for _, n := range nodes {
 		if n.MissingPorts > 0 {

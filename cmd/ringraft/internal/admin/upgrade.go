@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -139,7 +139,7 @@ func checkUpgrade(ctx context.Context, cmd *console.Invocation, _ []string) erro
 	return nil
 }
 
-func newUpgradeDocument(m placement.Map, nodes []op.NodeStatus) upgradeDocument {
+func newUpgradeDocument(m placement.Map, nodes []clusterop.NodeStatus) upgradeDocument {
 	doc := upgradeDocument{Level: m.FeatureLevel}
 	var silent, old []string
 	newest, common := m.FeatureLevel, uint64(math.MaxUint64) // that some node knows, and that all know

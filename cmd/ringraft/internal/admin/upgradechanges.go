@@ -9,7 +9,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/placement"
@@ -50,7 +50,7 @@ func acceptFlag(changes []upgradeChange) string {
 // namedUsers is how many names a change lists.
 const namedUsers = 20
 
-func upgradeChanges(ctx context.Context, c *client.Client, m placement.Map, nodes []op.NodeStatus) (changes []upgradeChange) {
+func upgradeChanges(ctx context.Context, c *client.Client, m placement.Map, nodes []clusterop.NodeStatus) (changes []upgradeChange) {
 	if m.Settings.EvictsUnasked() {
 		changes = append(changes, upgradeChange{policyChange, "nobody has chosen what a full cluster evicts; it evicts strings without a TTL", policyRemedy, true})
 	}
@@ -68,7 +68,7 @@ func upgradeChanges(ctx context.Context, c *client.Client, m placement.Map, node
 	return append(changes, upgradeChange{
 		Name: "pops", Text: "a pop that does not block is final, even if its reply is lost",
 		Remedy: "if workers poll with RPOP or LPOP: ringraft rule set PREFIX --redelivery, after cluster upgrade",
-		Blocks: slices.ContainsFunc(nodes, func(n op.NodeStatus) bool { return n.Polled }),
+		Blocks: slices.ContainsFunc(nodes, func(n clusterop.NodeStatus) bool { return n.Polled }),
 	})
 }
 

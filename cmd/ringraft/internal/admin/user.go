@@ -14,7 +14,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/auth/rightscheck"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -85,7 +85,7 @@ Examples:
 				Description: "Its open connections lose all permissions.\n\nExamples:\n  ringraft user remove shop",
 				Flags:       console.ClientFlags(),
 				Action: con.ConnectedAction(1, 1, func(ctx context.Context, cmd *console.Invocation, args []string) error {
-					return direct.Of(cmd.Client).Change(ctx, op.SetUser{Account: access.Account{Name: args[0]}, Remove: true})
+					return direct.Of(cmd.Client).Change(ctx, clusterop.SetUser{Account: access.Account{Name: args[0]}, Remove: true})
 				}),
 			},
 			{
@@ -150,11 +150,11 @@ func addUser(ctx context.Context, cmd *console.Invocation, args []string) error 
 	if err != nil {
 		return err
 	}
-	return storeWithSecret(ctx, cmd, a.Name, func(old access.Account) (op.SetUser, error) {
+	return storeWithSecret(ctx, cmd, a.Name, func(old access.Account) (clusterop.SetUser, error) {
 		if old.Name != "" {
-			return op.SetUser{}, fmt.Errorf("the user %s exists; see ringraft user set: %w", console.Quoted(a.Name), client.ErrConditionNotMet)
+			return clusterop.SetUser{}, fmt.Errorf("the user %s exists; see ringraft user set: %w", console.Quoted(a.Name), client.ErrConditionNotMet)
 		}
-		return op.SetUser{Account: a}, nil
+		return clusterop.SetUser{Account: a}, nil
 	})
 }
 
@@ -164,9 +164,9 @@ func changeUser(ctx context.Context, cmd *console.Invocation, args []string) err
 		return err
 	}
 	var warnings []string
-	err = direct.Of(cmd.Client).ChangeUser(ctx, a.Name, func(old access.Account) (op.SetUser, error) {
+	err = direct.Of(cmd.Client).ChangeUser(ctx, a.Name, func(old access.Account) (clusterop.SetUser, error) {
 		if old.Name == "" && !cmd.CLI.Bool("create") {
-			return op.SetUser{}, noUser(a.Name)
+			return clusterop.SetUser{}, noUser(a.Name)
 		}
 		next := a
 		if (old.Off || a.Off) && a.May&access.Admin == 0 {
@@ -176,7 +176,7 @@ func changeUser(ctx context.Context, cmd *console.Invocation, args []string) err
 		if old.Off && !next.Off {
 			warnings = append(warnings, "is enabled again")
 		}
-		return op.SetUser{Account: next}, nil
+		return clusterop.SetUser{Account: next}, nil
 	})
 	if err == nil || errors.Is(err, client.ErrUnknownOutcome) {
 		warnOfUser(cmd, a.Name, warnings)
@@ -221,21 +221,21 @@ func limitUser(ctx context.Context, cmd *console.Invocation, args []string) erro
 	if !slices.ContainsFunc(limitFlags(), func(flag cli.Flag) bool { return cmd.CLI.IsSet(flag.Names()[0]) }) {
 		return console.Usagef("name a limit, such as --max-connections")
 	}
-	return direct.Of(cmd.Client).ChangeUser(ctx, args[0], func(user access.Account) (op.SetUser, error) {
+	return direct.Of(cmd.Client).ChangeUser(ctx, args[0], func(user access.Account) (clusterop.SetUser, error) {
 		if user.Name == "" {
-			return op.SetUser{}, noUser(args[0])
+			return clusterop.SetUser{}, noUser(args[0])
 		}
 		user.Limits = withLimitFlags(cmd, user.Limits)
-		return op.SetUser{Account: user}, cmd.UsageErr
+		return clusterop.SetUser{Account: user}, cmd.UsageErr
 	})
 }
 
 func renewSecret(ctx context.Context, cmd *console.Invocation, args []string) error {
-	return storeWithSecret(ctx, cmd, args[0], func(old access.Account) (op.SetUser, error) {
+	return storeWithSecret(ctx, cmd, args[0], func(old access.Account) (clusterop.SetUser, error) {
 		if old.Name == "" {
-			return op.SetUser{}, noUser(args[0])
+			return clusterop.SetUser{}, noUser(args[0])
 		}
-		return op.SetUser{Account: old, Revoke: cmd.CLI.Bool("revoke")}, nil
+		return clusterop.SetUser{Account: old, Revoke: cmd.CLI.Bool("revoke")}, nil
 	})
 }
 
@@ -245,9 +245,9 @@ func noUser(name string) error {
 
 // storeWithSecret makes a secret, which only this command knows, and prints it. It does so also if the outcome is unknown:
 // the secret may be the only one with which an administrator can log in.
-func storeWithSecret(ctx context.Context, cmd *console.Invocation, name string, change func(access.Account) (op.SetUser, error)) error {
+func storeWithSecret(ctx context.Context, cmd *console.Invocation, name string, change func(access.Account) (clusterop.SetUser, error)) error {
 	text, kept := access.NewSecret()
-	err := direct.Of(cmd.Client).ChangeUser(ctx, name, func(old access.Account) (op.SetUser, error) {
+	err := direct.Of(cmd.Client).ChangeUser(ctx, name, func(old access.Account) (clusterop.SetUser, error) {
 		o, err := change(old)
 		o.Account.Secrets, o.Account.NoPass = []access.Secret{kept}, false
 		return o, err

@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/integration/testkit/proxy"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -39,7 +40,7 @@ func moving(s *clitest.Shell, times int64) reader {
 			return answer(still)
 		case req.Op.Code() == op.CodeStatus:
 			nodes := inStates(still, "up", "up", "up")
-			nodes[0].Replicas[1].Progress = &op.Progress{Step: "copying", Sent: (n + 1) << 29, Size: 2 << 30, Left: 9000}
+			nodes[0].Replicas[1].Progress = &clusterop.Progress{Step: "copying", Sent: (n + 1) << 29, Size: 2 << 30, Left: 9000}
 			return answer(nodes)
 		}
 		return nil
@@ -111,7 +112,7 @@ func TestClusterEventsFollow(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	s.Cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
-		switch o, _ := req.Op.(op.History); {
+		switch o, _ := req.Op.(clusterop.History); {
 		case o.After == 1: // the first event was printed
 			return &proxy.Fault{Edit: func(res op.Result) op.Result {
 				s.Run(t, "cluster", "config", "set", "max-bytes", "1GiB")

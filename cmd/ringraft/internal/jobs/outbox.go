@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/relay"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 )
 
 func outboxCommand(con *console.Console) *cli.Command {
@@ -142,7 +143,7 @@ Examples:
 func emitEvent(ctx context.Context, cmd *console.Invocation, args []string) error {
 	var opts []client.WriteOption
 	if cmd.CLI.IsSet("keep") {
-		opts = append(opts, client.WithTTL(cmd.Duration("keep", time.Millisecond, op.MaxKeep*time.Millisecond)))
+		opts = append(opts, client.WithTTL(cmd.Duration("keep", time.Millisecond, outboxop.MaxKeep*time.Millisecond)))
 	}
 	if err := cmd.Connect(); err != nil {
 		return err
@@ -265,7 +266,7 @@ const mostWorkers = 1000
 
 // aside returns what the command line says of events that cannot be delivered.
 func aside(cmd *console.Invocation, outbox, group string) relay.Aside {
-	const longest = op.MaxOutboxName - len(relay.ReasonsSuffix)
+	const longest = outboxop.MaxOutboxName - len(relay.ReasonsSuffix)
 	name := outbox + "." + group
 	name = cmp.Or(cmd.CLI.String("aside"), name[:min(len(name), longest-len(".aside"))]+".aside")
 	if len(name) > longest || name == outbox || name+relay.ReasonsSuffix == outbox {

@@ -13,6 +13,10 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/jobs"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/queue"
 )
 
@@ -65,7 +69,7 @@ func resolve(ctx context.Context, cmd *console.Invocation, args []string) error 
 	if err != nil {
 		return err
 	}
-	o, err := op.Decode(ticket.Operation)
+	o, err := opcodec.Decode(ticket.Operation)
 	if err != nil {
 		return op.Invalid("ticket", "has no valid operation: %v", err)
 	}
@@ -114,20 +118,20 @@ func printResolution(cmd *console.Invocation, o op.Op, r client.Resolution) erro
 		return printDeleted(cmd, []client.Result{{Key: key, Existed: r.Found, Value: r.Value}})
 	case op.MDelete:
 		return printDeleted(cmd, r.Keys)
-	case op.Txn:
+	case txnop.Txn:
 		return printTxn(cmd, newTxnOutcome(direct.Of(cmd.Client).SlotHash(), o, r.Txn))
 	case op.MSet:
 		return printStored(cmd, r.Keys)
-	case op.Emit:
-		return jobs.PrintEventID(cmd, op.EventID(direct.Of(cmd.Client).SlotHash().SlotOf(o.Key), uint64(r.Number)))
-	case op.Take:
+	case outboxop.Emit:
+		return jobs.PrintEventID(cmd, outboxop.EventID(direct.Of(cmd.Client).SlotHash().SlotOf(o.Key), uint64(r.Number)))
+	case lockop.Take:
 		return cmd.Show(jobs.LimitDocument{OK: true, Left: r.Number}, r.Number)
 	case op.Element:
 		if pushed := queue.PushedBy(r.Answer); string(o.Name) == "queue|push" && len(pushed) == 1 {
 			return jobs.PrintPushed(cmd, pushed[0])
 		}
 		return printAnswer(cmd, string(o.Name), key, r.Answer)
-	case op.Expire, op.Release:
+	case op.Expire, lockop.Release:
 		if !r.Found {
 			return fmt.Errorf("changing %s: %w", console.Quoted(key), client.ErrNotFound)
 		}

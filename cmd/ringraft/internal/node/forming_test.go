@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/transport"
 )
@@ -125,7 +126,7 @@ func TestFormingNodeSurvivesEveryRequest(t *testing.T) {
 	defer conn.Close()
 	k := []byte("k")
 	for _, o := range []op.Op{
-		op.Hello{}, op.ClusterMap{}, op.Status{}, op.Status{All: true}, op.Transfer{Group: 1}, op.SetConfig{Name: "max-bytes", Value: "1GiB"},
+		clusterop.Hello{}, clusterop.ClusterMap{}, clusterop.Status{}, clusterop.Status{All: true}, clusterop.Transfer{Group: 1}, clusterop.SetConfig{Name: "max-bytes", Value: "1GiB"},
 		op.Get{Key: k}, op.MGet{Keys: [][]byte{k}}, op.Set{Key: k, Value: k}, op.Delete{Key: k}, op.Scan{Limit: 1}, op.OpenSession{TTL: 1000},
 	} {
 		for level := op.Local; level <= op.Linearizable; level++ {

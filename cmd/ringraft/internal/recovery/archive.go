@@ -14,7 +14,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server/transfer/archive"
@@ -230,7 +230,7 @@ const (
 )
 
 func takeBase(ctx context.Context, cmd *console.Invocation, _ []string) error {
-	asked, _, err := direct.Of(cmd.Client).RestorePoint(ctx, op.RestorePoint{Reason: op.PointBase})
+	asked, _, err := direct.Of(cmd.Client).RestorePoint(ctx, clusterop.RestorePoint{Reason: clusterop.PointBase})
 	if err != nil {
 		return fmt.Errorf("asking for a base: %w", err)
 	}

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer/backup"
 )
@@ -32,7 +33,7 @@ func (d *sentDictionaries) takeMissing(slot uint16, records []op.Adopted) (missi
 		needed := groupDictionary{d.placed.GroupOf(slot), d.numbers.Number(dictionary)}
 		if !d.sent[needed] {
 			d.sent[needed] = true
-			missing = append(missing, op.DictionaryRecord(dictionary))
+			missing = append(missing, groupop.DictionaryRecord(dictionary))
 		}
 	}
 	return missing

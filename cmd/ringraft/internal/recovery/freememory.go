@@ -17,7 +17,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/memory/sizing"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer/headroom"
@@ -71,7 +71,7 @@ func (f freeMemory) orMeasured(ctx context.Context, c *client.Client) freeMemory
 }
 
 // freeBeside returns what some nodes leave of their memory to a command that has so many bytes already.
-func freeBeside(nodes []op.NodeStatus, own int64) freeMemory {
+func freeBeside(nodes []clusterop.NodeStatus, own int64) freeMemory {
 	var names []string
 	bytes := -own
 	for _, n := range nodes {
@@ -87,7 +87,7 @@ func freeBeside(nodes []op.NodeStatus, own int64) freeMemory {
 }
 
 // localNodes returns the nodes that have an address of this machine or pod.
-func localNodes(ctx context.Context, m placement.Map, nodes []op.NodeStatus) (local []op.NodeStatus) {
+func localNodes(ctx context.Context, m placement.Map, nodes []clusterop.NodeStatus) (local []clusterop.NodeStatus) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	own, _ := net.InterfaceAddrs() // the system's figures still apply

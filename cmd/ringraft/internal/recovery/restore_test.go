@@ -13,6 +13,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer/backup"
@@ -39,8 +40,8 @@ func TestABackupWithoutRoomIsRefused(t *testing.T) {
 		for slot := range slots {
 			slots[slot] = tt.size / op.Slots
 		}
-		node := op.NodeStatus{Node: "n1", Memory: tt.memory, Replicas: []op.ReplicaStatus{{Group: 1, MemoryUsed: tt.used}, {Group: 2, MemoryUsed: tt.used}}}
-		err := checkCapacity(m, []op.NodeStatus{node}, (&backup.Summary{Slots: slots}).Demand(m))
+		node := clusterop.NodeStatus{Node: "n1", Memory: tt.memory, Replicas: []clusterop.ReplicaStatus{{Group: 1, MemoryUsed: tt.used}, {Group: 2, MemoryUsed: tt.used}}}
+		err := checkCapacity(m, []clusterop.NodeStatus{node}, (&backup.Summary{Slots: slots}).Demand(m))
 		if text := fmt.Sprint(err); tt.want == "" && err != nil || tt.want != "" && (!strings.Contains(text, tt.want) || !errors.Is(err, client.ErrConditionNotMet)) {
 			t.Errorf("case %d: %v, want %q", i, err, tt.want)
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/sys/writeback"
 	"github.com/ringraft/ringraft/server/transfer/backup"
@@ -203,7 +203,7 @@ func saveTo(ctx context.Context, cmd *console.Invocation, w *backup.Writer) erro
 			return fmt.Errorf("saving the cluster: %w", err)
 		}
 		if len(saved.Config) == 0 {
-			cmd.Note("this backup has no users and settings: they exceed %d MiB", op.MaxConfig>>20)
+			cmd.Note("this backup has no users and settings: they exceed %d MiB", clusterop.MaxConfig>>20)
 		}
 		if err := w.Begin(saved); err != nil {
 			return fmt.Errorf("writing the backup: %w", err)
@@ -226,7 +226,7 @@ func saveTo(ctx context.Context, cmd *console.Invocation, w *backup.Writer) erro
 const beginTimeout = 30 * time.Second
 
 // BeginCopies asks the nodes to copy their groups. That changes no record, so an unknown outcome only means that there is no backup.
-func BeginCopies(ctx context.Context, cmd *console.Invocation) (op.Saved, error) {
+func BeginCopies(ctx context.Context, cmd *console.Invocation) (clusterop.Saved, error) {
 	patience := beginTimeout
 	if cmd.CLI.IsSet("timeout") {
 		patience = cmd.CLI.Duration("timeout")

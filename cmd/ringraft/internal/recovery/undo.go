@@ -12,6 +12,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/undo"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/server/transfer"
 	"github.com/ringraft/ringraft/server/transfer/archive"
@@ -185,7 +186,7 @@ func planUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, wh
 
 func applyUndo(ctx context.Context, cmd *console.Invocation, scope undo.Scope, plan *undo.Plan, to int64) error {
 	note := fmt.Sprintf("%s back to %s; keys to change: %d", describeScope(scope), formatTime(to), plan.Changes())
-	before, _, err := direct.Of(cmd.Client).RestorePoint(ctx, op.RestorePoint{Reason: op.PointUndo, Note: note})
+	before, _, err := direct.Of(cmd.Client).RestorePoint(ctx, clusterop.RestorePoint{Reason: clusterop.PointUndo, Note: note})
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w: %v", client.ErrUnavailable, err)
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
 )
@@ -103,7 +103,7 @@ func TestHistoryShowsTheChangedElements(t *testing.T) {
 func TestOnlyNodesOnThisMachineBoundTheMemory(t *testing.T) {
 	t.Parallel()
 	m := placement.Map{Nodes: []placement.Node{{ID: "n1", Native: "127.0.0.1:1"}, {ID: "n2", Native: "192.0.2.77:1"}, {ID: "n3", Native: "[::1]:1"}}}
-	nodes := []op.NodeStatus{{Node: "n1", ProcessMemory: 512, RSS: 400}, {Node: "n2", ProcessMemory: 512, RSS: 500}, {Node: "n3", RSS: 100}}
+	nodes := []clusterop.NodeStatus{{Node: "n1", ProcessMemory: 512, RSS: 400}, {Node: "n2", ProcessMemory: 512, RSS: 500}, {Node: "n3", RSS: 100}}
 	if got, want := freeBeside(localNodes(t.Context(), m, nodes), 12), (freeMemory{100, "100 B are free beside n1"}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

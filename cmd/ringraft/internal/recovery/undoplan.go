@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/undo"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/bytesize"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/internal/text/document"
@@ -62,7 +62,7 @@ func noteMore(cmd *console.Invocation, all int64, shown int) {
 }
 
 func previewConflicts(cmd *console.Invocation, plan *undo.Plan, event string) {
-	if event == op.PointFlush {
+	if event == clusterop.PointFlush {
 		cmd.Note("created again since the flush: %d keys", plan.Conflicts)
 	} else {
 		cmd.Note("created again or changed since then: %d keys", plan.Conflicts)

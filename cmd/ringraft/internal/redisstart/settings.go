@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/replaced"
 	"github.com/ringraft/ringraft/server/redisconf"
@@ -137,7 +138,9 @@ func (s *settingSync) setAll(ctx context.Context, node startup.Node, settings ma
 		if err := node.Ready(ctx); err != nil {
 			return err
 		}
-		cluster, err := node.Configure(ctx, func(c replaced.Cluster) op.Op { return s.changeOf(c, op.SetConfig{Name: name, Value: settings[name]}) })
+		cluster, err := node.Configure(ctx, func(c replaced.Cluster) op.Op {
+			return s.changeOf(c, clusterop.SetConfig{Name: name, Value: settings[name]})
+		})
 		if err != nil {
 			return fmt.Errorf("applying %s: %w", name, err)
 		}
@@ -148,7 +151,7 @@ func (s *settingSync) setAll(ctx context.Context, node startup.Node, settings ma
 }
 
 // changeOf returns nil if the cluster has the wanted value, or a newer one.
-func (s *settingSync) changeOf(c replaced.Cluster, wanted op.SetConfig) op.Op {
+func (s *settingSync) changeOf(c replaced.Cluster, wanted clusterop.SetConfig) op.Op {
 	wish := replaced.Wish{SetConfig: wanted, Edited: true, Since: s.state.SettingsSince}
 	switch {
 	case s.state.New && s.alone: // all changes so far are this node's

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/client"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/outboxop"
 )
 
 // unfit marks the error of an event that the target will never take as it is, while it takes others.
@@ -61,7 +61,7 @@ func (a Aside) store(ctx context.Context, e client.OutboxEvent, why error) error
 	if err != nil {
 		return err
 	}
-	keep := client.WithTTL(op.MaxKeep * time.Millisecond) // no group consumes the reasons
+	keep := client.WithTTL(outboxop.MaxKeep * time.Millisecond) // no group consumes the reasons
 	if _, err = a.Client.OutboxAt(a.Outbox+ReasonsSuffix).Emit(ctx, e.Key, reason, keep); err == nil {
 		_, err = a.Client.OutboxAt(a.Outbox).Emit(ctx, e.Key, e.Body)
 	}

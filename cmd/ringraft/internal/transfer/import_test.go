@@ -24,6 +24,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/media"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/server/transfer"
@@ -114,7 +115,7 @@ func TestImportBlamesTheLineAtFault(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewShell(t)
 	s.Cluster.Intercept(func(_ string, req op.Request) *proxy.Fault {
-		if txn, ok := req.Op.(op.Txn); ok && hasValue(txn, "bad") {
+		if txn, ok := req.Op.(txnop.Txn); ok && hasValue(txn, "bad") {
 			return &proxy.Fault{Err: op.Invalid("then[0].value", "is bad")}
 		}
 		return nil
@@ -131,7 +132,7 @@ func TestImportBlamesTheLineAtFault(t *testing.T) {
 		Check(t, console.ExitFailed, `{"lines":40,"stored":39,"failed":1}`+"\n", "line 21: value: is bad")
 }
 
-func hasValue(txn op.Txn, value string) bool {
+func hasValue(txn txnop.Txn, value string) bool {
 	return slices.ContainsFunc(txn.Then, func(o op.Op) bool { return string(o.(op.Set).Value) == value })
 }
 
@@ -139,7 +140,7 @@ func hasValue(txn op.Txn, value string) bool {
 type tableStore struct {
 	mu     sync.Mutex
 	values map[string]string
-	fail   func(op.Txn) error
+	fail   func(txnop.Txn) error
 }
 
 func (s *tableStore) importer(t *testing.T, skip int64) *importer {
@@ -153,7 +154,7 @@ func (s *tableStore) importer(t *testing.T, skip int64) *importer {
 func (s *tableStore) Ask(_ context.Context, o op.Op, _ client.Level) (op.Result, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	txn := o.(op.Txn)
+	txn := o.(txnop.Txn)
 	if s.fail != nil {
 		if err := s.fail(txn); err != nil {
 			return op.Result{}, err
@@ -199,7 +200,7 @@ func TestARepeatedLineDoesNotOvertakeALaterOne(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		failures := []error{op.Invalid("value", "is bad"), op.Unavailable("nobody leads")} // of the batch, and of its first line alone
-		s := &tableStore{values: map[string]string{}, fail: func(op.Txn) (err error) {
+		s := &tableStore{values: map[string]string{}, fail: func(txnop.Txn) (err error) {
 			if len(failures) > 0 {
 				err, failures = failures[0], failures[1:]
 			}
@@ -215,7 +216,7 @@ func TestImportOutlivesAFailover(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		failures := 3
-		s := &tableStore{values: map[string]string{}, fail: func(op.Txn) error {
+		s := &tableStore{values: map[string]string{}, fail: func(txnop.Txn) error {
 			if failures--; failures >= 0 {
 				return op.UnknownOutcome("the leader is gone")
 			}
@@ -256,7 +257,7 @@ func TestImportStopsAtWhatMayYetBeDone(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		sets := 0
-		s := &tableStore{values: map[string]string{}, fail: func(op.Txn) error {
+		s := &tableStore{values: map[string]string{}, fail: func(txnop.Txn) error {
 			sets++
 			return new(client.UnknownOutcomeError)
 		}}
@@ -273,7 +274,7 @@ func TestImportStopsAtWhatMayYetBeDone(t *testing.T) {
 func TestImportThatStopsSaysWhereToGoOn(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		s := &tableStore{values: map[string]string{}, fail: func(txn op.Txn) error {
+		s := &tableStore{values: map[string]string{}, fail: func(txn txnop.Txn) error {
 			if hasValue(txn, "300") {
 				return op.Unavailable("nobody leads")
 			}
@@ -452,7 +453,7 @@ func TestRecordsWithDifferentTTLsShareBatches(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		batches := 0
-		s := &tableStore{values: map[string]string{}, fail: func(op.Txn) error {
+		s := &tableStore{values: map[string]string{}, fail: func(txnop.Txn) error {
 			batches++
 			return nil
 		}}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/server"
 )
@@ -22,7 +23,7 @@ func (c *cluster) awaitSettings() {
 	for range 100_000 {
 		nodes, err := direct.Of(c.client).Status(c.Context())
 		c.must(err)
-		lags := func(r op.ReplicaStatus) bool {
+		lags := func(r clusterop.ReplicaStatus) bool {
 			return r.Group != 0 && (r.Rules.Epoch < placed.Epoch || r.Rules.Applying)
 		}
 		if !slices.ContainsFunc(nodes[0].Replicas, lags) {

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/testhash"
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/lockop"
 	"github.com/ringraft/ringraft/internal/op/media"
 	"github.com/ringraft/ringraft/server"
 )
@@ -119,7 +120,7 @@ func TestLocksAreLeftAlone(t *testing.T) {
 		t.Errorf("spared: %s, native: %v; want doomed and late, and the native lock", spared, plan.NativeNames)
 	}
 	c.expect("[<nil> token token token token]", "MGET", "released", "taken", "new", "late", "doomed")
-	if c.ask(op.Holder{Name: []byte("native")}).Found {
+	if c.ask(lockop.Holder{Name: []byte("native")}).Found {
 		t.Error("the native lock is held again")
 	}
 }

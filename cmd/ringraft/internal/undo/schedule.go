@@ -9,6 +9,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/tempfile"
 	"github.com/ringraft/ringraft/server/transfer"
 )
@@ -146,7 +148,7 @@ func (s *schedule) add(when phase, o op.Replace) {
 func piecesOf(image []byte) uint64 { return uint64((len(image) + pieceBytes - 1) / pieceBytes) }
 
 func (s *schedule) store(ops ...op.Op) tempfile.Extent {
-	return s.spool.Append(op.Append(nil, op.Txn{Then: ops}))
+	return s.spool.Append(op.Append(nil, txnop.Txn{Then: ops}))
 }
 
 func (s *schedule) seal(when phase) {
@@ -199,11 +201,11 @@ func (s *schedule) operations(b batch) (ops []op.Op, err error) {
 		if err != nil {
 			return nil, err
 		}
-		txn, err := op.Decode(encoded)
+		txn, err := opcodec.Decode(encoded)
 		if err != nil {
 			return nil, fmt.Errorf("reading the plan: %w", err)
 		}
-		ops = append(ops, txn.(op.Txn).Then...)
+		ops = append(ops, txn.(txnop.Txn).Then...)
 	}
 	return ops, nil
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/auth/login"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/session"
@@ -22,12 +24,12 @@ import (
 
 // accounts returns the users in this node's cluster map, if the client may list them. Do not change them.
 func (c *Client) accounts() ([]access.Account, error) {
-	if err := op.Forbids(op.ListUsers{}, c.Session.User()); err != nil {
+	if err := opcodec.Forbids(clusterop.ListUsers{}, c.Session.User()); err != nil {
 		return nil, wire.ErrorOf(err)
 	}
 	ctx, cancel := c.Session.Time.Usual()
 	defer cancel()
-	res := c.do(ctx, op.ClusterMap{Epoch: c.Server.Cluster.Map().Epoch}) // it fails until the node has joined its cluster
+	res := c.do(ctx, clusterop.ClusterMap{Epoch: c.Server.Cluster.Map().Epoch}) // it fails until the node has joined its cluster
 	return c.Server.Cluster.Map().Users, wire.ResultError(res)
 }
 
@@ -52,7 +54,7 @@ func (c *Client) shownAccount(name string) (access.Account, error) {
 func aclSetUser(c *Client, q command.Request, r *wire.Reply) error {
 	name := string(q.Args[1])
 	var rules aclRules
-	change := func(old access.Account) (op.SetUser, error) {
+	change := func(old access.Account) (clusterop.SetUser, error) {
 		m := c.Server.Cluster.Map()
 		switch {
 		case old.Name != "":
@@ -66,7 +68,7 @@ func aclSetUser(c *Client, q command.Request, r *wire.Reply) error {
 		for _, word := range q.Args[2:] {
 			wrong := rules.apply(string(word))
 			if wrong != "" {
-				return op.SetUser{}, wire.Error("ERR Error in ACL SETUSER modifier '" + string(word[:min(len(word), 128)]) + "': " + wrong)
+				return clusterop.SetUser{}, wire.Error("ERR Error in ACL SETUSER modifier '" + string(word[:min(len(word), 128)]) + "': " + wrong)
 			}
 		}
 		return rules.change(), nil
@@ -84,7 +86,7 @@ func aclSetUser(c *Client, q command.Request, r *wire.Reply) error {
 }
 
 // changeUser answers the question for all users with the one that changes. Encoding thousands would cost more than the change.
-func (c *Client) changeUser(ctx context.Context, name string, change func(access.Account) (op.SetUser, error)) error {
+func (c *Client) changeUser(ctx context.Context, name string, change func(access.Account) (clusterop.SetUser, error)) error {
 	return caller.ChangeUser(name, change, func(o op.Op) (op.Result, error) {
 		if o.Code() != op.CodeListUsers {
 			res := c.do(ctx, o)
@@ -113,7 +115,7 @@ func aclDelUser(c *Client, q command.Request, r *wire.Reply) error {
 	}
 	existing := slices.DeleteFunc(slices.Clone(all), func(a access.Account) bool { return !named(a.Name) })
 	for _, a := range existing {
-		res := c.do(ctx, op.SetUser{Account: access.Account{Name: a.Name}, Remove: true})
+		res := c.do(ctx, clusterop.SetUser{Account: access.Account{Name: a.Name}, Remove: true})
 		if res.Err != nil {
 			return wire.ErrorOf(res.Err)
 		}

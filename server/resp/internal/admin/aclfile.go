@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 	"github.com/ringraft/ringraft/server/startup"
@@ -105,8 +105,8 @@ func (s *Server) AccountOf(user startup.User) (access.Account, error) {
 }
 
 // userChanges sets administrators first, since a cluster always needs one. Removals come next, and make room for the other users.
-func userChanges(present, wanted []access.Account) []op.SetUser {
-	var administrators, removals, others []op.SetUser
+func userChanges(present, wanted []access.Account) []clusterop.SetUser {
+	var administrators, removals, others []clusterop.SetUser
 	names := map[string]bool{}
 	for _, a := range wanted {
 		names[a.Name] = true
@@ -114,14 +114,14 @@ func userChanges(present, wanted []access.Account) []op.SetUser {
 		switch {
 		case old.Same(a) && slices.EqualFunc(old.Secrets, a.Secrets, func(x, y access.Secret) bool { return slices.Equal(x.Hash, y.Hash) }):
 		case a.Administers():
-			administrators = append(administrators, op.SetUser{Account: a, Revoke: true})
+			administrators = append(administrators, clusterop.SetUser{Account: a, Revoke: true})
 		default:
-			others = append(others, op.SetUser{Account: a, Revoke: true})
+			others = append(others, clusterop.SetUser{Account: a, Revoke: true})
 		}
 	}
 	for _, a := range present {
 		if !names[a.Name] {
-			removals = append(removals, op.SetUser{Account: access.Account{Name: a.Name}, Remove: true})
+			removals = append(removals, clusterop.SetUser{Account: access.Account{Name: a.Name}, Remove: true})
 		}
 	}
 	return slices.Concat(administrators, removals, others)

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 )
 
@@ -66,7 +66,7 @@ func ordinaryCommands(rights access.Rights) []string {
 func (r *aclRules) allows(rule string) bool { return slices.Equal(r.Commands, []string{rule}) }
 
 // change returns the operation that stores the rules.
-func (r *aclRules) change() op.SetUser {
+func (r *aclRules) change() clusterop.SetUser {
 	r.passwords.dropRepeated()
 	a := r.Account
 	a.Secrets = r.passwords.secrets()
@@ -74,7 +74,7 @@ func (r *aclRules) change() op.SetUser {
 	if r.editsRights {
 		a.Rights = r.rights()
 	}
-	return op.SetUser{Account: a, Revoke: r.passwords.revoke, Drop: r.passwords.dropped}
+	return clusterop.SetUser{Account: a, Revoke: r.passwords.revoke, Drop: r.passwords.dropped}
 }
 
 // rights adds the abilities that the allowed commands need. Admin opens all keys, so only a user who has them anyway gets it.

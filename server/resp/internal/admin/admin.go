@@ -20,6 +20,7 @@ import (
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/keyspace"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
@@ -66,7 +67,7 @@ type Config struct {
 	Clients     func() []*Client
 	Connections func() int // their number
 	CountKeys   func(*session.Session) (keyspace.Counts, error)
-	StatusOf    func(ctx context.Context, node string) op.NodeStatus
+	StatusOf    func(ctx context.Context, node string) clusterop.NodeStatus
 	Replication func(*session.Session) []string // the lines of INFO replication
 
 	Dump        startup.Dump
@@ -165,7 +166,7 @@ func (c *Client) UserName() string {
 }
 
 // Record passes a command that has ended to the slow log and to HOTKEYS. See pipeline.Client.
-func (c *Client) Record(q *command.Request, queued []command.Request, ended time.Duration, size int, stages op.Stages) {
+func (c *Client) Record(q *command.Request, queued []command.Request, ended time.Duration, size int, stages clusterop.Stages) {
 	took := ended - q.Begun
 	log := time.Duration(stages.Log) * time.Microsecond
 	c.noteSlow(q, queued, took, log, time.Duration(stages.Apply)*time.Microsecond)

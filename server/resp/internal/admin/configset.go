@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
@@ -147,10 +148,10 @@ func configRewrite(c *Client, _ command.Request, r *wire.Reply) error {
 }
 
 // clusterChange returns the operation that changes a setting of the cluster. maxmemory has the units of Redis.
-func clusterChange(name, value string) (op.SetConfig, error) {
+func clusterChange(name, value string) (clusterop.SetConfig, error) {
 	if name != "maxmemory" {
-		return op.SetConfig{Name: name, Value: value}, nil
+		return clusterop.SetConfig{Name: name, Value: value}, nil
 	}
 	capacity, err := placement.ParseCapacity(value)
-	return op.SetConfig{Name: name, Value: placement.FormatSize(capacity)}, err
+	return clusterop.SetConfig{Name: name, Value: placement.FormatSize(capacity)}, err
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
@@ -165,14 +165,14 @@ func human(bytes int64) string {
 }
 
 // replicasHere returns the status of this node's replicas, without the meta group.
-func (c *Client) replicasHere() []op.ReplicaStatus {
+func (c *Client) replicasHere() []clusterop.ReplicaStatus {
 	if c.Server.Node.Starting() != nil {
 		return nil
 	}
 	ctx, cancel := c.Session.Time.Usual()
 	defer cancel()
 	status := c.Server.StatusOf(ctx, c.Server.Node.ID())
-	return slices.DeleteFunc(status.Replicas, func(r op.ReplicaStatus) bool { return r.Group == 0 })
+	return slices.DeleteFunc(status.Replicas, func(r clusterop.ReplicaStatus) bool { return r.Group == 0 })
 }
 
 func infoPersistence(c *Client) ([]string, error) {
@@ -224,7 +224,7 @@ func (s *Server) commandsProcessed() (total int64) {
 }
 
 // SampleStats feeds the rates and the peak of memory. statuses has that of this node.
-func (s *Server) SampleStats(statuses []op.NodeStatus) {
+func (s *Server) SampleStats(statuses []clusterop.NodeStatus) {
 	s.Stats.Sample(s.commandsProcessed())
 	s.Stats.Removals.Total(stats.WholeNode, s.readRemovals) // a replica may leave before the next INFO
 	var used int64

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/auth/login"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
@@ -32,11 +32,11 @@ func checkPassword(password []byte) string {
 // setPassword makes password the only one. "" means nopass, but creates no user: that would open a cluster which has only other users.
 func (c *Client) setPassword(ctx context.Context, password string) error {
 	const errNoUser = wire.Error("ERR there is no default user")
-	err := c.changeUser(ctx, session.DefaultUser, func(a access.Account) (op.SetUser, error) {
+	err := c.changeUser(ctx, session.DefaultUser, func(a access.Account) (clusterop.SetUser, error) {
 		if a.Name == "" && password == "" {
-			return op.SetUser{}, errNoUser
+			return clusterop.SetUser{}, errNoUser
 		}
-		return op.SetUser{Account: withPassword(a, password), Revoke: true}, nil
+		return clusterop.SetUser{Account: withPassword(a, password), Revoke: true}, nil
 	})
 	if err == nil && password != "" && len(password) < access.MinPassword {
 		login.WarnOfShortPassword(c.Server.Logger, session.DefaultUser)

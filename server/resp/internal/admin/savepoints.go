@@ -26,7 +26,7 @@ type replicaName struct {
 	group uint64
 }
 
-// changeCounts has op.ReplicaStatus.Changes of the replicas that have answered.
+// changeCounts has clusterop.ReplicaStatus.Changes of the replicas that have answered.
 type changeCounts map[replicaName]uint64
 
 func (s *Server) countChanges(ctx context.Context) changeCounts {

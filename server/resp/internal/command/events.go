@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/redis/datatype"
 )
 
@@ -33,7 +34,7 @@ func (t *Tx) Apply(cmd *Spec, o op.Op) op.Result {
 
 func (t *Tx) apply(cmd *Spec, o op.Op) op.Result {
 	ofCommand := t.WriteSet().Overdraft()
-	t.WriteSet().SetOverdraft(max(ofCommand, op.OverdraftOf(o)))
+	t.WriteSet().SetOverdraft(max(ofCommand, txnop.OverdraftOf(o)))
 	defer t.WriteSet().SetOverdraft(ofCommand)
 	if !t.Events().Named() || op.Has(o, op.ReadOnly) {
 		return t.run(o)

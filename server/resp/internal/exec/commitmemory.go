@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // A large commit is in memory twice beside its transaction: as pieces among the records, and as a whole while it is encoded or applied. Its
@@ -27,7 +28,7 @@ func (m *Memory) prepay(length int) {
 }
 
 // reserveCommit gets the memory for the copies of a transaction. After ErrMemory, the job must wait and run again.
-func (t *Tx) reserveCommit(txn *op.Txn, j *Job) *op.Error {
+func (t *Tx) reserveCommit(txn *txnop.Txn, j *Job) *op.Error {
 	if t.shared || t.memory.heldBytes() <= smallCommit {
 		return nil
 	}
@@ -42,7 +43,7 @@ func (t *Tx) reserveCommit(txn *op.Txn, j *Job) *op.Error {
 }
 
 // awaitCommit counts the copies of a transaction, after forgetRun has released what they replace. needed is as for try.
-func (m *Memory) awaitCommit(txn *op.Txn, forgetRun func()) (needed int64, shortage error) {
+func (m *Memory) awaitCommit(txn *txnop.Txn, forgetRun func()) (needed int64, shortage error) {
 	copies := operationCost * txn.NumSlots()
 	ofRun := m.chargedBytes() + copies
 	size := txn.Size()
@@ -57,7 +58,7 @@ func (m *Memory) awaitCommit(txn *op.Txn, forgetRun func()) (needed int64, short
 }
 
 // forgetRun drops the entries, so that the copies of the commit can have their memory. Lists and drafts still need them.
-func (t *Tx) forgetRun(txn *op.Txn) {
+func (t *Tx) forgetRun(txn *txnop.Txn) {
 	if t.source.lock != nil || slices.ContainsFunc(txn.Then, needsDraft) {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -34,12 +35,12 @@ func needsDraft(o op.Op) bool {
 	if !isEdit {
 		return false
 	}
-	size := op.WriteSize(o)
+	size := txnop.WriteSize(o)
 	return wire.IsLong(size) && (edit.Base == 0 || int64(size) > edit.Length/4) || len(edit.Extents) > maxExtents
 }
 
 // send replaces the long edits of a transaction by commits of drafts.
-func (d *drafts) send(t *Tx, txn *op.Txn) *op.Error {
+func (d *drafts) send(t *Tx, txn *txnop.Txn) *op.Error {
 	if !t.limits.TakesLongValues() {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // This file finds the bytes of a large string that a commit must log.
@@ -50,7 +51,7 @@ func (e *entry) edit(set op.Set) op.Op {
 		return set
 	}
 	o.Extents = appendDifferences(nil, 0, old, set.Value)
-	if fitsSet && op.WriteSize(o) > len(set.Value)/2 { // replicas would copy the old value for little gain
+	if fitsSet && txnop.WriteSize(o) > len(set.Value)/2 { // replicas would copy the old value for little gain
 		return set
 	}
 	return o
@@ -70,7 +71,7 @@ func (e *entry) compareWithStored() *op.Edit {
 		e.readStored(at, stored[:len(next)])
 		o.Extents = appendDifferences(o.Extents, at, stored[:len(next)], next)
 	}
-	if op.WriteSize(o) > len(e.Value)/2 {
+	if txnop.WriteSize(o) > len(e.Value)/2 {
 		return nil
 	}
 	return &o

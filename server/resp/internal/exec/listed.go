@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/prefixlock"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // Under a prefix lock, a deleted key needs no entry: it is only listed. If a later command uses it, it gets an entry that begins as deleted.
@@ -87,7 +88,7 @@ func (k *Locking) Listed(yield func(key []byte) bool) {
 }
 
 // sendLists stores the listed keys in their groups. It lets txn require the lists and the lock, and end the lock.
-func (k *Locking) sendLists(txn *op.Txn) *op.Error {
+func (k *Locking) sendLists(txn *txnop.Txn) *op.Error {
 	l := k.tx.source.lock
 	for key := range k.Listed {
 		g := l.groups[k.tx.source.groupOfKey(key)]

@@ -2,7 +2,7 @@ package exec
 
 import (
 	"github.com/ringraft/ringraft/internal/memory/budget"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // A run may still fail, exceed a limit or store nothing. So a full node evicts only for a commit, and about as much as that stores. The
@@ -32,7 +32,7 @@ func (m *Memory) needOfRun(bytes int64, onlyDeletes bool) Need {
 	return need
 }
 
-func (m *Memory) needOfCommit(bytes int64, onlyDeletes bool, txn *op.Txn) Need {
+func (m *Memory) needOfCommit(bytes int64, onlyDeletes bool, txn *txnop.Txn) Need {
 	need := m.needOfRun(bytes, onlyDeletes)
 	need.Complete = true
 	if m.changed > 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/internal/data/prefixlock"
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -131,7 +132,7 @@ func inEachGroup(ids []uint64, ask func(id uint64) *op.Error) *op.Error {
 
 // askTurn fails while it is the turn of writers in a group. A lock in their other groups would keep them out meanwhile.
 func (l *prefixLock) askTurn(id uint64) *op.Error {
-	question := op.LockPrefixes{Slots: l.groups[id].slots[:1], ID: l.id, Prefixes: l.job.scope.prefixes, Release: true}
+	question := txnop.LockPrefixes{Slots: l.groups[id].slots[:1], ID: l.id, Prefixes: l.job.scope.prefixes, Release: true}
 	return l.send(l.run, question).Err
 }
 
@@ -153,7 +154,7 @@ func (l *prefixLock) newGroup(id uint64) *lockedGroup {
 			g.slots = append(g.slots, slot)
 		}
 	}
-	g.key = op.LockPrefixes{Slots: g.slots, ID: l.id}.Key()
+	g.key = txnop.LockPrefixes{Slots: g.slots, ID: l.id}.Key()
 	return g
 }
 
@@ -170,7 +171,7 @@ func (l *prefixLock) takeIn(id uint64) *op.Error {
 	if !l.abandoned {
 		client = origin.Of(l.job.whole)
 	}
-	res := l.send(origin.With(ctx, client), op.LockPrefixes{Slots: g.slots, ID: l.id, Prefixes: wanted[g.prefixes:], Extend: g.prefixes > 0})
+	res := l.send(origin.With(ctx, client), txnop.LockPrefixes{Slots: g.slots, ID: l.id, Prefixes: wanted[g.prefixes:], Extend: g.prefixes > 0})
 	for try := 0; res.Err == nil && res.Found; try++ {
 		_ = pauses.Pause(ctx, try) // the next call fails if ctx has ended
 		res = l.send(ctx, l.renewal(g))
@@ -191,8 +192,8 @@ func (l *prefixLock) takeIn(id uint64) *op.Error {
 	return nil
 }
 
-func (l *prefixLock) renewal(g *lockedGroup) op.LockPrefixes {
-	return op.LockPrefixes{Slots: g.slots, ID: l.id, Extend: true}
+func (l *prefixLock) renewal(g *lockedGroup) txnop.LockPrefixes {
+	return txnop.LockPrefixes{Slots: g.slots, ID: l.id, Extend: true}
 }
 
 // keep renews the lock until its release. If that fails unnoticed, the commit finds out.
@@ -247,7 +248,7 @@ func (l *prefixLock) release(committed bool) {
 	var calls sync.WaitGroup
 	for _, g := range l.groups {
 		if g.prefixes > 0 {
-			calls.Go(func() { l.send(ctx, op.LockPrefixes{Slots: g.slots[:1], ID: l.id, Release: true}) })
+			calls.Go(func() { l.send(ctx, txnop.LockPrefixes{Slots: g.slots[:1], ID: l.id, Release: true}) })
 		}
 	}
 	calls.Wait()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp/internal/peers"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -24,16 +25,16 @@ func (n *countedNode) Reachable(string) bool       { return true }
 func (n *countedNode) Lost(uint64) bool            { return false }
 func (n *countedNode) Applied(group uint64) uint64 { return group % 2 }
 
-func (n *countedNode) CountDatabases(_ context.Context, group uint64, fresh bool, _ uint64, _, _ int) ([]op.DatabaseCount, bool) {
-	return []op.DatabaseCount{{KeyCount: op.KeyCount{Keys: 100}}}, group == 1 && (n.leased || !fresh)
+func (n *countedNode) CountDatabases(_ context.Context, group uint64, fresh bool, _ uint64, _, _ int) ([]clusterop.DatabaseCount, bool) {
+	return []clusterop.DatabaseCount{{KeyCount: clusterop.KeyCount{Keys: 100}}}, group == 1 && (n.leased || !fresh)
 }
 
-func (n *countedNode) status(_ context.Context, node string) op.NodeStatus {
+func (n *countedNode) status(_ context.Context, node string) clusterop.NodeStatus {
 	if node != "n2" {
-		return op.NodeStatus{}
+		return clusterop.NodeStatus{}
 	}
 	entries := n.entries.Load()
-	return op.NodeStatus{Replicas: []op.ReplicaStatus{
+	return clusterop.NodeStatus{Replicas: []clusterop.ReplicaStatus{
 		{Group: 1, Role: "leader", Keys: 200},
 		{Group: 2, Role: "leader", Keys: entries, Applied: uint64(entries)},
 	}}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
@@ -36,13 +36,13 @@ func (n *testNetwork) Tell(ctx context.Context, node string, _ []byte) ([]byte, 
 	return nil, ctx.Err()
 }
 
-func (n *testNetwork) status(ctx context.Context, node string) op.NodeStatus {
-	status := op.NodeStatus{Node: node, Time: time.Now().UnixMicro()}
+func (n *testNetwork) status(ctx context.Context, node string) clusterop.NodeStatus {
+	status := clusterop.NodeStatus{Node: node, Time: time.Now().UnixMicro()}
 	if node == "n1" {
 		return status
 	}
 	if _, err := n.Tell(ctx, node, nil); err == nil {
-		status.Replicas = []op.ReplicaStatus{{Group: uint64(node[1] - '0'), Role: "leader"}}
+		status.Replicas = []clusterop.ReplicaStatus{{Group: uint64(node[1] - '0'), Role: "leader"}}
 	}
 	return status
 }

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement/roster"
 )
 
@@ -22,7 +22,7 @@ const (
 type Survey struct {
 	set   *Set
 	self  string
-	fetch func(ctx context.Context, node string) op.NodeStatus
+	fetch func(ctx context.Context, node string) clusterop.NodeStatus
 
 	mu     sync.Mutex
 	byNode map[string]*statusCache
@@ -38,20 +38,20 @@ type statusRequest struct {
 	node   string
 	sent   time.Time
 	done   chan struct{}
-	status op.NodeStatus // set before done is closed
+	status clusterop.NodeStatus // set before done is closed
 }
 
 // NewSurvey returns an empty cache. fetch asks a node, which may be self. The status of a node that does not answer has no replicas.
-func NewSurvey(set *Set, self string, fetch func(ctx context.Context, node string) op.NodeStatus) *Survey {
+func NewSurvey(set *Set, self string, fetch func(ctx context.Context, node string) clusterop.NodeStatus) *Survey {
 	return &Survey{set: set, self: self, fetch: fetch, byNode: map[string]*statusCache{}}
 }
 
 // Statuses returns the statuses of all nodes, younger than maxAge. That of a slow node is older or missing, unless the node may lead one
 // of the groups: then Statuses waits for it. The caller must not change their replicas.
-func (s *Survey) Statuses(ctx context.Context, maxAge time.Duration, groups []uint64) []op.NodeStatus {
+func (s *Survey) Statuses(ctx context.Context, maxAge time.Duration, groups []uint64) []clusterop.NodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	var statuses []op.NodeStatus
+	var statuses []clusterop.NodeStatus
 	var late []*statusRequest
 	for _, request := range s.requestAll(maxAge) {
 		answered := s.set.Await(ctx, request.node, request.done)
@@ -148,7 +148,7 @@ func (s *Survey) sendLocked(cache *statusCache, request *statusRequest) {
 	})
 }
 
-func (s *Survey) timedFetch(ctx context.Context, node string) op.NodeStatus {
+func (s *Survey) timedFetch(ctx context.Context, node string) clusterop.NodeStatus {
 	if node != s.self {
 		endCall := s.set.timeCall(node)
 		defer endCall()
@@ -158,19 +158,19 @@ func (s *Survey) timedFetch(ctx context.Context, node string) op.NodeStatus {
 	return s.fetch(ctx, node)
 }
 
-func (s *Survey) recentStatus(node string) op.NodeStatus {
+func (s *Survey) recentStatus(node string) clusterop.NodeStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	cache := s.byNode[node]
 	if cache == nil || !cache.last.youngerThan(surveyTimeout) {
-		return op.NodeStatus{Node: node}
+		return clusterop.NodeStatus{Node: node}
 	}
 	return cache.last.status
 }
 
 // Replica is the status of a replica, with that of its node.
 type Replica struct {
-	op.ReplicaStatus
+	clusterop.ReplicaStatus
 	Node string
 }
 
@@ -185,7 +185,7 @@ func (r Replica) aheadOf(other Replica) bool {
 }
 
 // FirstReplicas returns the leader of each group. If a group has none, it returns the most recent replica that has the records.
-func FirstReplicas(nodes []op.NodeStatus) map[uint64]Replica {
+func FirstReplicas(nodes []clusterop.NodeStatus) map[uint64]Replica {
 	first := map[uint64]Replica{}
 	for _, node := range nodes {
 		for _, status := range node.Replicas {
@@ -201,7 +201,7 @@ func FirstReplicas(nodes []op.NodeStatus) map[uint64]Replica {
 	return first
 }
 
-func allLed(nodes []op.NodeStatus, groups []uint64) bool {
+func allLed(nodes []clusterop.NodeStatus, groups []uint64) bool {
 	first := FirstReplicas(nodes)
 	return !slices.ContainsFunc(groups, func(group uint64) bool { return !first[group].Leads() })
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/messagelog"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/exec"
@@ -58,7 +59,7 @@ type jobAnswer struct {
 	Results []byte            `codec:"results,omitempty"` // as in a receipt
 	Unknown bool              `codec:"unknown,omitempty"`
 	Seen    map[uint64]uint64 `codec:"seen,omitempty"` // log indexes, by group
-	Stages  op.Stages         `codec:"stages"`
+	Stages  clusterop.Stages  `codec:"stages"`
 }
 
 type unitResult struct {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/exec"
 	"github.com/ringraft/ringraft/server/resp/internal/stats"
@@ -264,9 +265,9 @@ func (j *job) fail(err *op.Error) {
 }
 
 // takeStages returns where the time of the connection's commits went since the last call.
-func (p *Pipeline) takeStages() op.Stages { return stagesOf(p.session.Options.Seen) }
+func (p *Pipeline) takeStages() clusterop.Stages { return stagesOf(p.session.Options.Seen) }
 
-func stagesOf(seen *caller.Seen) op.Stages {
+func stagesOf(seen *caller.Seen) clusterop.Stages {
 	log, apply := seen.Spent()
-	return op.Stages{Log: log.Microseconds(), Apply: apply.Microseconds()}
+	return clusterop.Stages{Log: log.Microseconds(), Apply: apply.Microseconds()}
 }

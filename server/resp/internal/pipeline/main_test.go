@@ -17,6 +17,7 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/striped"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/delivery"
@@ -154,7 +155,7 @@ func (c *testConn) WillRead(command.Request)                      {}
 func (c *testConn) Receivers(context.Context, bool, []byte) int64 { return 0 }
 func (c *testConn) Uptime() time.Duration                         { return 0 }
 
-func (c *testConn) Record(*command.Request, []command.Request, time.Duration, int, op.Stages) {
+func (c *testConn) Record(*command.Request, []command.Request, time.Duration, int, clusterop.Stages) {
 }
 
 type idleWriter struct{}

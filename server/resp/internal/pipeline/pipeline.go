@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/messagelog"
 	"github.com/ringraft/ringraft/internal/sys/prefetch"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
@@ -90,7 +91,7 @@ type Client interface {
 	StepEnded()
 	// Record gets a command that has ended at an Uptime, for the slow log. queued are the commands of an EXEC.
 	// size is that of the command and its reply, in bytes.
-	Record(q *command.Request, queued []command.Request, ended time.Duration, size int, stages op.Stages)
+	Record(q *command.Request, queued []command.Request, ended time.Duration, size int, stages clusterop.Stages)
 	// Wake says that results have arrived, after TryFlush has returned InFlight. It must not block.
 	Wake()
 	// HasInput reports whether a part of a further command has arrived.

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
@@ -46,7 +47,7 @@ func TestLargeResultsTakeOneMoreCommit(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		value := strings.Repeat("v", op.SeriesAnswer/2)
+		value := strings.Repeat("v", txnop.SeriesAnswer/2)
 		replies := r.connect(access.System).run(strings.Repeat("SET {t}a "+value+"; GET {t}a;", 20))
 		if events := r.takeEvents(); strings.Count(replies, value) != 20 || events != "series txn" {
 			t.Errorf("%d values by %q, want 20 by a series and a transaction", strings.Count(replies, value), events)

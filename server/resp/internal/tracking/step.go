@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
@@ -50,7 +51,7 @@ func (s *Step) Note(o op.Op, res *op.Result) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	txn, isTxn := o.(op.Txn)
+	txn, isTxn := o.(txnop.Txn)
 	if !isTxn {
 		s.noteLocked(o, res.Index, res)
 		return

@@ -1,0 +1,3 @@
+package txnop
+
+var Guards = Fenced.guards
