@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/shard/storage"
 )
 
 // runFor ticks like a process that is not paused, and awaits the node "p".
@@ -83,7 +84,7 @@ func TestPausesAreNoSilenceButDoNotHideIt(t *testing.T) {
 
 func TestAPauseBeforeTheFirstBeatIsNoSilence(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		h := NewHost(HostConfig{Heartbeat: testHeartbeat})
+		h := NewHost(HostConfig{Heartbeat: testHeartbeat, Store: new(storage.Memory)})
 		h.stop() // so it never ticks, like a process that stands still
 		h.Start(nil)
 		heard := time.Now()
