@@ -30,7 +30,7 @@ func BenchmarkApplyBesideReader(b *testing.B) {
 		memory := make([]byte, 0, benchValue)
 		for !done.Load() {
 			start := time.Now()
-			f.ReadInto(memory, op.Get{Key: benchKey(len(took) * 7919)}, 1, nil)
+			f.Reads().ReadInto(memory, op.Get{Key: benchKey(len(took) * 7919)}, 1, nil)
 			took = append(took, time.Since(start))
 		}
 	})

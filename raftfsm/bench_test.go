@@ -169,7 +169,7 @@ func BenchmarkRead(b *testing.B) {
 			i := 0
 			var answer []byte
 			for b.Loop() {
-				res, _ := f.ReadInto(memory, reads[i%len(reads)], 1, nil)
+				res, _ := f.Reads().ReadInto(memory, reads[i%len(reads)], 1, nil)
 				if answer = res.AppendTo(answer[:0]); !res.Found {
 					b.Fatal("not found")
 				}

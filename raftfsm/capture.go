@@ -17,7 +17,7 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if f.halted != nil {
 		return nil, f.halted
 	}
-	s, err := f.capture(snapshot.ForRaft)
+	s, err := f.Snapshots().capture(snapshot.ForRaft)
 	if err != nil {
 		return nil, err
 	}
@@ -25,7 +25,7 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 }
 
 // Capture returns the current state for a backup, without the records that a restore is bringing. Any goroutine may call it.
-func (f *FSM) Capture() (raft.FSMSnapshot, error) {
+func (f *Snapshots) Capture() (raft.FSMSnapshot, error) {
 	s, err := f.capture(snapshot.ForCopy)
 	if err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func (f *FSM) Capture() (raft.FSMSnapshot, error) {
 	return s, nil
 }
 
-func (f *FSM) capture(purpose snapshot.Purpose) (*snapshot.Snapshot, error) {
+func (f *Snapshots) capture(purpose snapshot.Purpose) (*snapshot.Snapshot, error) {
 	f.whole.Lock()
 	defer f.whole.Unlock()
 	f.mu.Lock()
@@ -51,7 +51,7 @@ const ahead = 1 << 32
 
 // CaptureChild is Capture for a group that a change makes. index is the last one of this group's log that the copy
 // has, and first the one that it has in the log of the new group.
-func (f *FSM) CaptureChild(change, copied uint64) (child raft.FSMSnapshot, index, first uint64, err error) {
+func (f *Snapshots) CaptureChild(change, copied uint64) (child raft.FSMSnapshot, index, first uint64, err error) {
 	s, err := f.capture(snapshot.ForCopy)
 	if err != nil {
 		return nil, 0, 0, err
@@ -65,7 +65,7 @@ func (f *FSM) CaptureChild(change, copied uint64) (child raft.FSMSnapshot, index
 // ReviveAt returns the state for a group that goes on from this replica alone, because the others are lost. They may have given
 // out versions, ids and sessions that this replica does not know. So new ones begin far ahead. now is in ms since the Unix epoch.
 // first is the index that the state has in the group's next log.
-func (f *FSM) ReviveAt(now int64) (revived raft.FSMSnapshot, first uint64, err error) {
+func (f *Snapshots) ReviveAt(now int64) (revived raft.FSMSnapshot, first uint64, err error) {
 	f.mu.Lock()
 	state.Revive(f.state, now)
 	f.mu.Unlock()
@@ -91,7 +91,7 @@ type Reset struct {
 func (r Reset) FirstIndex() uint64 { return groupop.FloorAbove(0, r.Time+r.LogOffset) + r.Epoch*ahead }
 
 // ResetState returns the empty state of a group that has some slots. The machine must be new.
-func (f *FSM) ResetState(r Reset, owns func(slot uint16) bool) (raft.FSMSnapshot, error) {
+func (f *Snapshots) ResetState(r Reset, owns func(slot uint16) bool) (raft.FSMSnapshot, error) {
 	slots := ownership.AfterReset(r.Epoch, owns)
 	f.mu.Lock()
 	state.Reset(f.state, slots, r.Time+r.LogOffset, r.Time, r.Number, r.Group)
@@ -106,7 +106,7 @@ func (f *FSM) ResetState(r Reset, owns func(slot uint16) bool) (raft.FSMSnapshot
 
 // MaySnapshot reports whether Raft should take a snapshot now. It must not while the log has the records of a restore. During a split,
 // a snapshot would have the records of both halves, for which other nodes may have no room.
-func (f *FSM) MaySnapshot() bool {
+func (f *Snapshots) MaySnapshot() bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s := f.state
@@ -116,7 +116,7 @@ func (f *FSM) MaySnapshot() bool {
 
 // SnapshotOutdated reports whether a restart may have no room for Raft's last snapshot. That has records that a split or a restore has
 // removed since, or it is much larger than the state and its limit.
-func (f *FSM) SnapshotOutdated() bool {
+func (f *Snapshots) SnapshotOutdated() bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	allowed := max(f.state.Records().Settings().MaxBytes, f.state.Meter().Usage().Total())

@@ -143,7 +143,7 @@ func TestEventsThatAreGoneAreSaidToBe(t *testing.T) {
 	}
 	behind, woken := Limited(1<<40), make(chan bool, 1)
 	Do(t, behind, 1, Set("k", "1"))
-	behind.Await(op.Follow{Prefix: true, From: op.Cursor{Index: behind.Applied() + 1}, Limit: 10}, 1, func() { woken <- true })
+	behind.Reads().Await(op.Follow{Prefix: true, From: op.Cursor{Index: behind.Applied() + 1}, Limit: 10}, 1, func() { woken <- true })
 	if err := Restore(behind, Persist(t, TakeSnapshot(t, f))); err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +193,7 @@ func wakeByChange(t *testing.T) {
 		"long prefix": op.Follow{Key: []byte(long), Prefix: true, From: now(), Limit: 1},
 		"second":      lockop.Place{Name: LockName, Token: second}, "third": lockop.Place{Name: LockName, Token: third}, "observer": lockop.Holder{Name: LockName, Known: first},
 	} {
-		_, _, cancel, ready := f.Await(o, 1, func() { woken <- name })
+		_, _, cancel, ready := f.Reads().Await(o, 1, func() { woken <- name })
 		if ready {
 			t.Fatalf("%s has something to tell already", name)
 		}
@@ -284,7 +284,7 @@ func TestAWatchThatBeginsWithinALongEntryGetsItsEvents(t *testing.T) {
 			*f.LetIn() = nil
 			for _, key := range []string{"early", "unchanged"} {
 				o := op.Follow{Key: []byte(key), Prefix: true, From: op.Cursor{Index: turnsIndex}, Limit: 1}
-				if _, _, _, ready := f.Await(o, 1, func() { woken <- key }); ready {
+				if _, _, _, ready := f.Reads().Await(o, 1, func() { woken <- key }); ready {
 					t.Errorf("%s has an event before the entry is complete", key)
 				}
 			}

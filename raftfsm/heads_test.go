@@ -160,13 +160,13 @@ func TestAReadLoadsNothingBeforeItHasTheMemory(t *testing.T) {
 	for _, o := range []op.Read{op.Get{Key: []byte("long")}, op.GetRange{Key: []byte("long"), End: -1}, op.MGet{Keys: keys}, events} {
 		reader := new(StingyReader)
 		var res op.Result
-		allocated := allocs.By(func() { res, _ = f.ReadAt(0, o, raftfsm.Reading{Clock: 1, Reader: reader}) })
+		allocated := allocs.By(func() { res, _ = f.Reads().ReadAt(0, o, raftfsm.Reading{Clock: 1, Reader: reader}) })
 		hasLoaded := allocated > len(long)/10 && !reuse.Poisoning
 		if KindOf(res) != op.KindOutOfMemory || len(reader.Asked) != 1 || hasLoaded {
 			t.Fatalf("%s: %v after %d allocated bytes; it has asked for %v", o.Code(), res.Err, allocated, reader.Asked)
 		}
 		reader.Most = reader.Asked[0]
-		res, _ = f.ReadAt(0, o, raftfsm.Reading{Clock: 1, Reader: reader})
+		res, _ = f.Reads().ReadAt(0, o, raftfsm.Reading{Clock: 1, Reader: reader})
 		if size := res.Payload(); res.Err != nil || size < reader.Most*9/10 || size > reader.Most*11/10 {
 			t.Errorf("%s with %d bytes reserved: an answer of %d, %v", o.Code(), reader.Most, size, res.Err)
 		}

@@ -30,7 +30,7 @@ func TestChildHasWhatItsParentHad(t *testing.T) {
 			apply(parent)
 		}
 		const change, child = 7, 5
-		captured, at, first, err := parent.CaptureChild(change, 99)
+		captured, at, first, err := parent.Snapshots().CaptureChild(change, 99)
 		if err != nil {
 			t.Fatalf("%v", err)
 		}
@@ -91,7 +91,7 @@ func TestChildHasWhatItsParentHad(t *testing.T) {
 // TestAChildIsAheadOfItsParentAfterALongSplit: a read that waits for an index of the parent is answered by the child at once.
 func TestAChildIsAheadOfItsParentAfterALongSplit(t *testing.T) {
 	t.Parallel()
-	captured, at, _, err := Limited(2000).CaptureChild(7, 99)
+	captured, at, _, err := Limited(2000).Snapshots().CaptureChild(7, 99)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +125,7 @@ func bothServe(t *rapid.T, parent, child *raftfsm.FSM, now int64, moved ownershi
 		}
 		before[key] = op.Result{Found: before[key].Found, Value: bytes.Clone(before[key].Value), Version: before[key].Version}
 	}
-	if parent.SweepDue(0) && parent.State().Records().Owned().HasForeign() {
+	if parent.Usage().SweepDue(0) && parent.State().Records().Owned().HasForeign() {
 		t.Fatalf("the parent forgets slots that it may get back")
 	}
 	if rapid.Bool().Draw(t, "given up") {
@@ -140,7 +140,7 @@ func bothServe(t *rapid.T, parent, child *raftfsm.FSM, now int64, moved ownershi
 	Do(t, parent, now, groupop.EndSplit{Change: parent.Lineage().Split, Gone: true})
 	for _, f := range []*raftfsm.FSM{parent, child} {
 		for i := 0; f.State().Records().Owned().HasForeign(); i++ {
-			if !f.SweepDue(0) || i > 1000 {
+			if !f.Usage().SweepDue(0) || i > 1000 {
 				t.Fatalf("records of other groups stay")
 			}
 			Do(t, f, now, groupop.Sweep{Limit: 3})

@@ -15,11 +15,11 @@ type keyWatch struct {
 }
 
 // WatchKey notices the writes of a key from now on. It keeps the key's memory.
-func (f *FSM) WatchKey(key []byte) op.KeyWatch {
+func (f *Reads) WatchKey(key []byte) op.KeyWatch {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	t := f.state.Records()
-	return &keyWatch{KeyWatch: t.Observers().Watches().Add(t.Hash().WatchKey(key)), fsm: f, key: key}
+	return &keyWatch{KeyWatch: t.Observers().Watches().Add(t.Hash().WatchKey(key)), fsm: (*FSM)(f), key: key}
 }
 
 func (w *keyWatch) Status(ctx context.Context, applied uint64) (written, nextVersion uint64, complete bool) {
@@ -43,7 +43,7 @@ func (w *keyWatch) Status(ctx context.Context, applied uint64) (written, nextVer
 func (w *keyWatch) tryStatus() (written, nextVersion uint64, complete bool, released <-chan struct{}) {
 	w.fsm.mu.RLock()
 	defer w.fsm.mu.RUnlock()
-	if w.fsm.hidesKey(w.key, AllPrepared) {
+	if w.fsm.Reads().hidesKey(w.key, AllPrepared) {
 		return 0, 0, false, w.fsm.released
 	}
 	s := w.fsm.state

@@ -54,7 +54,7 @@ func (m *model) checkCounts(t *rapid.T, f *raftfsm.FSM) {
 		}
 	}
 	var counts [database.Count]clusterop.KeyCount
-	for _, count := range f.CountKeys(0, database.Count-1, false) {
+	for _, count := range f.Usage().CountKeys(0, database.Count-1, false) {
 		if mean := new(big.Int).Div(&deadlines[count.DB], big.NewInt(max(count.Expiring, 1))); mean.Int64() != count.MeanDeadline {
 			t.Fatalf("database %d has the mean deadline %d, want %d", count.DB, count.MeanDeadline, mean)
 		}

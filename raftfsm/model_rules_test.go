@@ -285,7 +285,7 @@ func (m *rulesModel) checkKeys(t *rapid.T) {
 	if got := m.other.Stats().Keys; got != int64(len(m.keys)) {
 		t.Fatalf("%d keys, want %d", got, len(m.keys))
 	}
-	for i, got := range m.other.Rules().Rules {
+	for i, got := range m.other.Usage().Rules().Rules {
 		countsFlushed := s.Records().Flushes().Pending() && (i == 0 || !m.settings.Tenants)
 		if keys, used, _ := m.usage(i); !s.Records().Order().Classifying() && !countsFlushed && (got.Keys != keys || got.Bytes != used) {
 			t.Fatalf("got %+v, want %d keys of %d bytes", got, keys, used)
@@ -348,7 +348,7 @@ func (m *rulesModel) settle(t *rapid.T) {
 			t.Fatalf("%+v has %d bytes, of which it keeps %d; the group: %+v", m.rules[i], used, kept, m.main.Stats())
 		}
 	}
-	if m.prepared == nil && m.main.SweepDue(0) {
+	if m.prepared == nil && m.main.Usage().SweepDue(0) {
 		t.Fatal("a sweep is due, and does nothing")
 	}
 }

@@ -57,7 +57,7 @@ func TestAGroupReadsEachEventInOrder(t *testing.T) {
 			return Do(t, f, now, outboxop.TakeEvents{Outbox: Orders, Group: []byte("mail"), Parts: []outboxop.EventReader{r}})[0].Items[0]
 		}
 		read := func() []outboxop.EventPart {
-			res, _ := f.ReadInto(nil, outboxop.ReadEvents{Outbox: Orders, Group: []byte("mail"), First: part, Last: part, From: part, Limit: 3}, now, nil)
+			res, _ := f.Reads().ReadInto(nil, outboxop.ReadEvents{Outbox: Orders, Group: []byte("mail"), First: part, Last: part, From: part, Limit: 3}, now, nil)
 			parts, err := outboxop.DecodeEventParts(res.Detail)
 			if err != nil {
 				rt.Fatal(err)
@@ -126,7 +126,7 @@ func TestTheHeadOfAnEventHasNoBody(t *testing.T) {
 	f := LimitedAt(compat.Newest, op.DefaultMaxBytes)
 	Do(t, f, 1, Emit("order", make([]byte, 1<<20), 60_000))
 	Do(t, f, 1, Emit("order", []byte("second"), 60_000))
-	res, _ := f.ReadAt(0, outboxop.ReadEvents{Outbox: Orders, Group: []byte("mail"), Last: op.Slots - 1}, raftfsm.Reading{Clock: 1, Reader: new(StingyReader)})
+	res, _ := f.Reads().ReadAt(0, outboxop.ReadEvents{Outbox: Orders, Group: []byte("mail"), Last: op.Slots - 1}, raftfsm.Reading{Clock: 1, Reader: new(StingyReader)})
 	parts, err := outboxop.DecodeEventParts(res.Detail)
 	if err != nil || len(parts) != 1 || len(parts[0].Events) != 1 || len(res.Detail) > 64 {
 		t.Errorf("got %d parts in %d bytes, with %v and %v; want one short event", len(parts), len(res.Detail), res.Err, err)

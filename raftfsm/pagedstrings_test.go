@@ -260,7 +260,7 @@ func TestAWriteToAPagedStringTouchesFewRecords(t *testing.T) {
 		}
 	}
 	var touched atomic.Int64
-	f.CountRecords(&touched)
+	f.Usage().CountRecords(&touched)
 	for _, o := range []op.Op{
 		setRange("k", 1<<20, []byte("part")), setRange("k", op.AtEnd, []byte("tail")), setRange("k", 60<<20, []byte("far")),
 		onText("k", "bitfield incrby u8 0 1 incrby u8 8000000 1"), onText("k", "bitcount 5 9"), onText("k", "bitpos 1"),

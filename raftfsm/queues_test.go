@@ -321,7 +321,7 @@ func TestANewJobWakesThoseWhoWait(t *testing.T) {
 			t.Fatal(res.Err)
 		}
 	}
-	if _, most, _, ready := f.Await(ask, 1000, func() { woken <- true }); ready || most != 0 {
+	if _, most, _, ready := f.Reads().Await(ask, 1000, func() { woken <- true }); ready || most != 0 {
 		t.Fatalf("no job: ready %v, look again after %v", ready, most)
 	}
 	push(1000, collection.Job{Delay: 300})
@@ -329,12 +329,12 @@ func TestANewJobWakesThoseWhoWait(t *testing.T) {
 		t.Fatal("nobody was woken")
 	}
 	<-woken
-	if _, most, cancel, ready := f.Await(ask, 1100, func() { woken <- true }); ready || most != 200*time.Millisecond {
+	if _, most, cancel, ready := f.Reads().Await(ask, 1100, func() { woken <- true }); ready || most != 200*time.Millisecond {
 		t.Fatalf("a delayed job: ready %v, look again after %v; want 200ms", ready, most)
 	} else {
 		cancel()
 	}
-	if res, _, _, ready := f.Await(ask, 1300, nil); !ready || !res.Found {
+	if res, _, _, ready := f.Reads().Await(ask, 1300, nil); !ready || !res.Found {
 		t.Fatalf("its time has come: %+v, ready %v", res, ready)
 	}
 }

@@ -27,7 +27,7 @@ type Reading = view.Reading
 // The result's Index is Shown. A state that has applied this index shows at least as much. The values
 // are appended to b, except large ones. The result is valid as long as the contents of the returned b
 // are. The caller must not change its values.
-func (f *FSM) ReadInto(b []byte, o op.Read, clock int64, hint func(key []byte)) (res op.Result, memory []byte) {
+func (f *Reads) ReadInto(b []byte, o op.Read, clock int64, hint func(key []byte)) (res op.Result, memory []byte) {
 	var postponed view.Postponed
 	defer f.decodePostponed(&postponed, &res)
 	f.mu.RLock()
@@ -35,9 +35,9 @@ func (f *FSM) ReadInto(b []byte, o op.Read, clock int64, hint func(key []byte)) 
 	return f.readLocked(b, o, Reading{Clock: clock, Hint: hint}, &postponed)
 }
 
-// ReadFinished is [FSM.ReadInto], unless an awaited transaction writes what o reads. Then there is no result, and the caller can try again
+// ReadFinished is [Reads.ReadInto], unless an awaited transaction writes what o reads. Then there is no result, and the caller can try again
 // when released is closed.
-func (f *FSM) ReadFinished(b []byte, o op.Read, awaited Awaited, r Reading) (res op.Result, memory []byte, released <-chan struct{}) {
+func (f *Reads) ReadFinished(b []byte, o op.Read, awaited Awaited, r Reading) (res op.Result, memory []byte, released <-chan struct{}) {
 	var postponed view.Postponed
 	defer f.decodePostponed(&postponed, &res)
 	f.mu.RLock()
@@ -49,9 +49,9 @@ func (f *FSM) ReadFinished(b []byte, o op.Read, awaited Awaited, r Reading) (res
 	return res, memory, nil
 }
 
-// ReadAt is [FSM.ReadFinished] for callers that do not wait. It returns false if a prepared transaction may change
+// ReadAt is [Reads.ReadFinished] for callers that do not wait. It returns false if a prepared transaction may change
 // what o reads, or if the state has not applied index.
-func (f *FSM) ReadAt(index uint64, o op.Read, r Reading) (res op.Result, ok bool) {
+func (f *Reads) ReadAt(index uint64, o op.Read, r Reading) (res op.Result, ok bool) {
 	var postponed view.Postponed
 	defer f.decodePostponed(&postponed, &res)
 	f.mu.RLock()
@@ -64,7 +64,7 @@ func (f *FSM) ReadAt(index uint64, o op.Read, r Reading) (res op.Result, ok bool
 }
 
 // readLocked leaves long compressed values to the caller, unless postponed is nil.
-func (f *FSM) readLocked(b []byte, o op.Read, r Reading, postponed *view.Postponed) (op.Result, []byte) {
+func (f *Reads) readLocked(b []byte, o op.Read, r Reading, postponed *view.Postponed) (op.Result, []byte) {
 	t := f.state.Records()
 	if err := t.Owned().RefusalOf(t.Hash(), o); err != nil {
 		return op.Fail(err), b
@@ -83,14 +83,14 @@ func (f *FSM) readLocked(b []byte, o op.Read, r Reading, postponed *view.Postpon
 }
 
 // decodePostponed completes a result. The caller holds no lock.
-func (f *FSM) decodePostponed(postponed *view.Postponed, res *op.Result) {
+func (f *Reads) decodePostponed(postponed *view.Postponed, res *op.Result) {
 	if err := postponed.Decode(); err != nil {
 		*res = f.damaged(err)
 	}
 }
 
 // damaged reports a damaged value, and returns the refusal of its read. Another replica can answer that.
-func (f *FSM) damaged(err error) op.Result {
+func (f *Reads) damaged(err error) op.Result {
 	f.onCorrupt(fmt.Errorf("group %s: %w", f.group, err))
 	return op.Fail(op.Unavailable("this replica of group %s has a damaged value", f.group))
 }
@@ -98,7 +98,7 @@ func (f *FSM) damaged(err error) op.Result {
 // View calls read with the current state, if it serves key. read must not block, and must not keep values. If a prepared transaction may
 // change key, View does not call it. The caller can try again when released is closed. But if Config.Acknowledged names the transaction,
 // read may see its effects, with versions that are only good for compares.
-func (f *FSM) View(key []byte, clock int64, hint func(key []byte), read func(op.View)) (ok bool, released <-chan struct{}) {
+func (f *Reads) View(key []byte, clock int64, hint func(key []byte), read func(op.View)) (ok bool, released <-chan struct{}) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	if !f.state.Records().Owned().Serves(f.state.Records().Hash().SlotOf(key)) {
@@ -125,7 +125,7 @@ func (f *FSM) View(key []byte, clock int64, hint func(key []byte), read func(op.
 }
 
 // canPreview reports whether a part is committed, and the version of key can be guessed.
-func (f *FSM) canPreview(part *txns.Record, key []byte) bool {
+func (f *Reads) canPreview(part *txns.Record, key []byte) bool {
 	if op.KindOf(key) != op.ValueKind || !f.awaits(part, AcknowledgedHere) {
 		return false
 	}
@@ -133,10 +133,10 @@ func (f *FSM) canPreview(part *txns.Record, key []byte) bool {
 	return place.Effect.Removes || !place.Uncertain
 }
 
-// Await reads o as [FSM.ReadInto] does. If it has nothing to tell yet, ready is false, and wake is called once
+// Await reads o as [Reads.ReadInto] does. If it has nothing to tell yet, ready is false, and wake is called once
 // after a change that o waits for, unless cancel is called before. wake must not block. After most, unless
 // that is 0, o should be asked again.
-func (f *FSM) Await(o op.Awaiter, clock int64, wake func()) (res op.Result, most time.Duration, cancel func(), ready bool) {
+func (f *Reads) Await(o op.Awaiter, clock int64, wake func()) (res op.Result, most time.Duration, cancel func(), ready bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	res, _ = f.readLocked(nil, o, Reading{Clock: clock}, nil)
@@ -158,7 +158,7 @@ func (f *FSM) Await(o op.Awaiter, clock int64, wake func()) (res op.Result, most
 // SelectRecords visits the wanted records of a slot that [Read] would find in a snapshot, in any order. It also visits the pages of flushed
 // collections. Keys and values are not copied, so they are valid until the next entry. visit must not call f. A damaged value ends the
 // visits, and is reported to Config.OnCorrupt.
-func (f *FSM) SelectRecords(slot uint16, wanted func(key []byte) bool, visit func(op.Adopted)) {
+func (f *Reads) SelectRecords(slot uint16, wanted func(key []byte) bool, visit func(op.Adopted)) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s := f.state

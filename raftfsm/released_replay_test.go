@@ -57,6 +57,6 @@ func read(f *raftfsm.FSM, encoded []byte) (result []byte) {
 	if err != nil {
 		panic(err)
 	}
-	res, _ := f.ReadInto(nil, o.(op.Read), 0, nil)
+	res, _ := f.Reads().ReadInto(nil, o.(op.Read), 0, nil)
 	return res.AppendTo(nil)
 }

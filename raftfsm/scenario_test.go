@@ -71,7 +71,7 @@ func (s *story) do(command string) string {
 	case "restore": // a new replica starts from the snapshot and applies the entries since
 		return s.restore()
 	case "sweep-due": // whether the leader would propose a sweep
-		return fmt.Sprint(s.replicas[0].SweepDue(s.now))
+		return fmt.Sprint(s.replicas[0].Usage().SweepDue(s.now))
 	case "session": // NAME: open one
 		res := s.apply(op.Command{Op: op.OpenSession{TTL: op.MinSessionTTL}})
 		s.sessions[w.Next()] = uint64(res.Number)

@@ -27,7 +27,7 @@ type Stats struct {
 	MemoryUsed     int64  // bytes of memory that records use, see lru.Footprint
 	MemoryHeld     int64  // bytes of memory that are reserved for records
 	Settings       op.GroupSettings
-	Databases      clusterop.DatabaseCounts // the parts of Keys and Expiring in the first 16 databases, see [FSM.CountKeys]
+	Databases      clusterop.DatabaseCounts // the parts of Keys and Expiring in the first 16 databases, see [Usage.CountKeys]
 
 	EvictedPersistent uint64 // see clusterop.ReplicaStatus
 	Changes           uint64 // see clusterop.ReplicaStatus
@@ -124,7 +124,7 @@ func isMigrating(t *records.Table) bool {
 }
 
 // CountKeys counts the keys of the databases from first to last, as Stats does. withoutLeaving is as [Stats.WithoutLeaving].
-func (f *FSM) CountKeys(first, last int, withoutLeaving bool) (counts []clusterop.DatabaseCount) {
+func (f *Usage) CountKeys(first, last int, withoutLeaving bool) (counts []clusterop.DatabaseCount) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	t := f.state.Records()
@@ -143,7 +143,7 @@ func (f *FSM) CountKeys(first, last int, withoutLeaving bool) (counts []clustero
 }
 
 // SessionOwner returns whose session it is, if there is one with this id. See op.OpenSession.
-func (f *FSM) SessionOwner(id uint64) (owner uint64, known bool) {
+func (f *Usage) SessionOwner(id uint64) (owner uint64, known bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	x := f.state.Sessions().Get(id)
@@ -154,7 +154,7 @@ func (f *FSM) SessionOwner(id uint64) (owner uint64, known bool) {
 }
 
 // CountRecords adds 1 to n whenever a read or an entry touches a record, until a snapshot or a restore replaces the state. It is for tests.
-func (f *FSM) CountRecords(n *atomic.Int64) {
+func (f *Usage) CountRecords(n *atomic.Int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.state.Records().Cache().CountKeys(n)

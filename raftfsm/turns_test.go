@@ -113,7 +113,7 @@ func TestCopiesHaveWholeEntries(t *testing.T) {
 	*f.LetIn() = func() {
 		ask.Do(func() {
 			go func() {
-				s, err := f.Capture()
+				s, err := f.Snapshots().Capture()
 				if err != nil {
 					t.Error(err)
 				}

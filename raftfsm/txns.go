@@ -21,12 +21,9 @@ type Unresolved struct {
 	Moved        bool     // the decision is left over from before the group was divided: another group carries it out
 }
 
-// Unresolved returns up to limit attempts whose deadline is past by clock, in ms since
-// the Unix epoch, and that are not finished here.
-func (f *FSM) Unresolved(clock int64, limit int) []Unresolved { return f.Abandoned(clock, limit, nil) }
-
-// Abandoned is Unresolved, and adds attempts before their deadline whose coordinator is gone. gone may be nil.
-func (f *FSM) Abandoned(clock int64, limit int, gone func(op.Attempt) bool) (left []Unresolved) {
+// Abandoned returns up to limit attempts that are not finished here: those whose deadline is past by clock, in ms since the Unix epoch, and
+// those whose coordinator is gone. gone may be nil.
+func (f *Txns) Abandoned(clock int64, limit int, gone func(op.Attempt) bool) (left []Unresolved) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	now := max(f.state.Records().Now(), clock)
@@ -49,7 +46,7 @@ func (f *FSM) Abandoned(clock int64, limit int, gone func(op.Attempt) bool) (lef
 }
 
 // Committed returns what finishes the transactions that this group has committed, and whose other groups may not have finished.
-func (f *FSM) Committed() (parts []txnop.Finish) {
+func (f *Txns) Committed() (parts []txnop.Finish) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	for _, r := range f.state.Txns().Unfinished() {
@@ -64,7 +61,7 @@ func (f *FSM) Committed() (parts []txnop.Finish) {
 }
 
 // Prepared reports whether the group has a part in an attempt that it has not finished.
-func (f *FSM) Prepared(a op.Attempt) bool {
+func (f *Txns) Prepared(a op.Attempt) bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	p, known := f.state.Part(a)
@@ -72,7 +69,7 @@ func (f *FSM) Prepared(a op.Attempt) bool {
 }
 
 // PreparedQuietly reports whether the group has an unfinished part of an attempt, and nobody needs its results.
-func (f *FSM) PreparedQuietly(a op.Attempt) bool {
+func (f *Txns) PreparedQuietly(a op.Attempt) bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	part := f.state.Txns().Part(a)
@@ -80,14 +77,14 @@ func (f *FSM) PreparedQuietly(a op.Attempt) bool {
 }
 
 // HasLocks reports whether any transaction is prepared.
-func (f *FSM) HasLocks() bool {
+func (f *Txns) HasLocks() bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.state.NumLocked() > 0
 }
 
 // AwaitFinished waits for the quiet transactions that are prepared now.
-func (f *FSM) AwaitFinished(ctx context.Context) error {
+func (f *Txns) AwaitFinished(ctx context.Context) error {
 	f.mu.RLock()
 	parts := slices.Clone(f.state.Txns().Unfinished())
 	f.mu.RUnlock()
@@ -104,7 +101,7 @@ func (f *FSM) AwaitFinished(ctx context.Context) error {
 }
 
 // unfinished returns a channel to wait on if r is still a quiet part with writes, and otherwise nil.
-func (f *FSM) unfinished(r *txns.Record) (released <-chan struct{}) {
+func (f *Txns) unfinished(r *txns.Record) (released <-chan struct{}) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	if now := f.state.Txns().Part(r.Attempt); r.Part != nil && now != nil && now.Quiet && len(now.Part.Effects) > 0 {
@@ -124,7 +121,7 @@ func (f *FSM) PrefixLocks() []prefixlock.Lock {
 
 // Undelivered returns up to limit operations that put back elements whose clients have not got them in time. clock is in ms since the Unix
 // epoch. gone reports whether the node that has popped them is gone. Then there is less time.
-func (f *FSM) Undelivered(clock int64, limit int, gone func(op.DeliverySource) bool) (back []op.Requeue) {
+func (f *Txns) Undelivered(clock int64, limit int, gone func(op.DeliverySource) bool) (back []op.Requeue) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	now := max(f.state.Records().Now(), clock)

@@ -11,7 +11,7 @@ import (
 
 // MemoryHeld returns the bytes of memory reserved for records and the feed. That includes records that a snapshot or a restore is bringing, and replaced
 // ones that are still being written to a snapshot.
-func (f *FSM) MemoryHeld() int64 {
+func (f *Usage) MemoryHeld() int64 {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	t := f.state.Records()
@@ -23,7 +23,7 @@ func (f *FSM) MemoryHeld() int64 {
 }
 
 // Use returns what the state has in memory. It leaves Group empty.
-func (f *FSM) Use() sizing.GroupUse {
+func (f *Usage) Use() sizing.GroupUse {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	t := f.state.Records()
@@ -41,21 +41,21 @@ func (f *FSM) Use() sizing.GroupUse {
 
 // SweepDue reports whether a Sweep would remove something. If so, the leader should propose an
 // groupop.Sweep. It judges by group time or clock, whichever is later.
-func (f *FSM) SweepDue(clock int64) bool {
+func (f *Usage) SweepDue(clock int64) bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.state.Meter().SweepDue(max(f.state.Now(), clock))
 }
 
 // Rules returns the usage of each rule.
-func (f *FSM) Rules() *clusterop.RuleReport {
+func (f *Usage) Rules() *clusterop.RuleReport {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return &clusterop.RuleReport{Rules: f.state.Records().Partitions().Statuses(), Applying: f.state.Records().Order().Classifying()}
 }
 
 // RuleUse returns what the rule of a key has. It is zero for a key without a rule.
-func (f *FSM) RuleUse(key []byte) sizing.RuleUse {
+func (f *Usage) RuleUse(key []byte) sizing.RuleUse {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	i := f.state.Records().Partitions().Of(key)
@@ -68,14 +68,14 @@ func (f *FSM) RuleUse(key []byte) sizing.RuleUse {
 }
 
 // SizeOf returns the logical bytes of a key, with all pages.
-func (f *FSM) SizeOf(key []byte) int64 {
+func (f *Usage) SizeOf(key []byte) int64 {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.state.SizeOf(key)
 }
 
 // SampledGroup returns the limits and sizes that a forecast needs. It is for package shard.
-func (f *FSM) SampledGroup() forecast.Group {
+func (f *Usage) SampledGroup() forecast.Group {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s := f.state
@@ -88,7 +88,7 @@ func (f *FSM) SampledGroup() forecast.Group {
 type DictionaryStatus = records.DictionaryStatus
 
 // Dictionaries returns those of the group.
-func (f *FSM) Dictionaries() []DictionaryStatus {
+func (f *Usage) Dictionaries() []DictionaryStatus {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.state.Records().Dictionaries().Statuses()

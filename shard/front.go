@@ -136,7 +136,7 @@ func (f *Front) WatchKey(key []byte) op.KeyWatch {
 	if g == nil || !g.Raft.CaughtUp() {
 		return nil
 	}
-	return g.FSM.WatchKey(key)
+	return g.FSM.Reads().WatchKey(key)
 }
 
 // Problem returns why a group takes no writes, as far as this node knows, or "".

@@ -217,7 +217,7 @@ func entriesOf(logs raft.LogStore) (entries []*raft.Log, err error) {
 
 // recordsOf returns all records of a state, by key.
 func recordsOf(fsm *raftfsm.FSM) (map[string]op.Adopted, error) {
-	state, err := fsm.Capture()
+	state, err := fsm.Snapshots().Capture()
 	if err != nil {
 		return nil, err
 	}

@@ -20,21 +20,24 @@ import (
 
 // deterministic names the packages whose code runs inside Apply, and what they may
 // not import: clocks, chance, the environment, the network.
-var deterministic = map[string][]string{
-	"lru":         {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"internal/op": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm":     {"math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+var deterministic = withoutSurroundings(
+	"lru", "raftfsm", "shard/internal/meta", "internal/redis/datatype",
+	"internal/op", "internal/op/lockop", "internal/op/outboxop", "internal/op/txnop", "internal/op/groupop", "internal/op/opcodec",
+	"raftfsm/internal/digest", "raftfsm/internal/eviction", "raftfsm/internal/feed", "raftfsm/internal/flushmark", "raftfsm/internal/frame",
+	"raftfsm/internal/keycount", "raftfsm/internal/limits", "raftfsm/internal/observe", "raftfsm/internal/ownership",
+	"raftfsm/internal/records", "raftfsm/internal/sessions", "raftfsm/internal/snapfile", "raftfsm/internal/snapshot",
+	"raftfsm/internal/state", "raftfsm/internal/txns", "raftfsm/internal/valuebuf", "raftfsm/internal/view",
+)
 
-	"internal/redis/datatype":    {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/digest":    {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/eviction":  {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/feed":      {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/snapfile":  {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/flushmark": {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/frame":     {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/sessions":  {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"raftfsm/internal/txns":      {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
-	"shard/internal/meta":        {"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"},
+func withoutSurroundings(folders ...string) map[string][]string {
+	forbidden := map[string][]string{}
+	for _, folder := range folders {
+		forbidden[folder] = []string{"math/rand", "math/rand/v2", "crypto/rand", "os", "net", "runtime", "unsafe"}
+		if folder != "raftfsm" { // it returns durations
+			forbidden[folder] = append(forbidden[folder], "time")
+		}
+	}
+	return forbidden
 }
 
 func TestApplyTouchesNothingButItsArguments(t *testing.T) {

@@ -159,6 +159,27 @@ func TestNoImportRunsUpward(t *testing.T) {
 	}
 }
 
+// innerLayers are those within a folder, from the highest down.
+var innerLayers = map[string][]string{
+	"raftfsm/internal/": {"snapshot", "state", "view", "limits", "records"},
+	"internal/op/":      {"opcodec", "clusterop", "groupop", "txnop", "outboxop", "lockop"},
+}
+
+func TestNoLayerImportsAHigherOne(t *testing.T) {
+	parallelInRoot(t)
+	for _, s := range sources(t) {
+		for parent, names := range innerLayers {
+			own := slices.Index(names, strings.TrimPrefix(s.folder(), parent))
+			for _, p := range s.imports() {
+				imported := slices.Index(names, strings.TrimPrefix(p, module+parent))
+				if !s.isTest() && imported >= 0 && imported < own {
+					t.Errorf("%s imports %s, which is above it", s.name, p)
+				}
+			}
+		}
+	}
+}
+
 func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
 	parallelInRoot(t)
 	layers := readLayers(t)
@@ -188,6 +209,9 @@ func TestPackagesImportOnlyWhatIsBelowThem(t *testing.T) {
 // cluster. The command line is the top layer, so its tests may use any package. All tests may use the test kit.
 func testMayImport(folder, imported string) bool {
 	if strings.HasPrefix(folder, "cmd/ringraft") || strings.HasPrefix(imported, "integration/") {
+		return true
+	}
+	if strings.HasPrefix(folder, "raftfsm") && (imported == "raftfsm" || imported == "raftfsm/internal/fsmtest") {
 		return true
 	}
 	switch imported {

@@ -21,7 +21,7 @@ var pools = map[string]string{
 	"transport/readbatch.batches":           "reuse.Empty(",
 	"transport/readbatch.responders":        "reuse.Empty(",
 	"internal/net/stream.pool":              "reuse.Poison(",
-	"raftfsm.views":                         "v.close()",
+	"raftfsm.views":                         "v.Close()",
 	"shard/internal/reads.bursts":           "b.reset()",
 	"shard/internal/reads.values":           "reuse.Empty(",
 	"transport.calls":                       "*cl = call{",

@@ -107,7 +107,7 @@ func Draft(t *testing.T, f *raftfsm.FSM, now int64, key string, value []byte) tx
 
 func SweepAll(t Failer, f *raftfsm.FSM) {
 	t.Helper()
-	for f.SweepDue(0) {
+	for f.Usage().SweepDue(0) {
 		if Do(t, f, 0, groupop.Sweep{Limit: 512})[0].Number == 0 {
 			t.Fatalf("a sweep is due, and does nothing")
 		}

@@ -27,7 +27,7 @@ import (
 
 // Read is ReadInto with memory of its own.
 func Read(f *raftfsm.FSM, o op.Read, clock int64, hint func(key []byte)) op.Result {
-	res, _ := f.ReadInto(nil, o, clock, hint)
+	res, _ := f.Reads().ReadInto(nil, o, clock, hint)
 	return res
 }
 
@@ -55,7 +55,7 @@ func Dump(f *raftfsm.FSM) string {
 	t := s.Records()
 	fmt.Fprintf(&b, "census %x, clock %+v\n", crc32.ChecksumIEEE(fmt.Append(nil, *t.Census())), t.Clock().Stored())
 	fmt.Fprintf(&b, "deliveries %v, prefix locks %q\n", t.Deliveries(), t.PrefixLocks().All())
-	fmt.Fprintf(&b, "databases %v\n", f.CountKeys(0, database.Count-1, false))
+	fmt.Fprintf(&b, "databases %v\n", f.Usage().CountKeys(0, database.Count-1, false))
 	fmt.Fprintf(&b, "sessions %d of %d, %d bytes\n", s.Sessions().Len(), s.Sessions().Opened(), s.Sessions().Bytes())
 	for _, x := range s.Sessions().Copies() {
 		fmt.Fprintf(&b, "  %d of %d, digest %x: %x\n", x.ID(), x.Owner(), x.Digest(), x.AppendTo(nil))
@@ -166,7 +166,7 @@ func Scanned(f *raftfsm.FSM) (keys []string) {
 // Unread returns the events that a group has not handled, and how many are missing before the first one.
 func Unread(t testing.TB, f *raftfsm.FSM, clock int64, group string) (bodies []string, missed uint64) {
 	t.Helper()
-	res, _ := f.ReadInto(nil, outboxop.ReadEvents{Outbox: Orders, Group: []byte(group), Last: op.Slots - 1, Limit: op.MaxKeys}, clock, nil)
+	res, _ := f.Reads().ReadInto(nil, outboxop.ReadEvents{Outbox: Orders, Group: []byte(group), Last: op.Slots - 1, Limit: op.MaxKeys}, clock, nil)
 	parts, err := outboxop.DecodeEventParts(res.Detail)
 	if err != nil || res.Err != nil {
 		t.Fatal(err, res.Err)
@@ -188,7 +188,7 @@ func CheckRecency(t Failer, f *raftfsm.FSM) {
 	for i := range p.Partitions() {
 		evictable += p.At(i).Bytes - p.At(i).Unevictable
 	}
-	report := f.Recency()
+	report := f.Order().Recency()
 	if got := report.Group.Bytes(); got != evictable {
 		t.Fatalf("the uses have %d bytes, and %d can be evicted", got, evictable)
 	}

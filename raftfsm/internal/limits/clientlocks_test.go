@@ -96,7 +96,7 @@ func TestUnusedNXValuesLeaveAnAllKeysCache(t *testing.T) {
 			storeKilos(t, f, "new", 50, day)
 			var left int64
 			for i := range 200 {
-				left += f.SizeOf(fmt.Append(nil, "old", i))
+				left += f.Usage().SizeOf(fmt.Append(nil, "old", i))
 			}
 			if left > test.stay {
 				t.Errorf("%s, form %d: %d unused bytes stay, want at most %d", name, form, left, test.stay)

@@ -20,11 +20,11 @@ func TestEvictFreesTheOldestKeysThatThePolicyAllows(t *testing.T) {
 		var keep int64
 		for i := range evictSteps + 100 {
 			if i == evictSteps+90 {
-				keep = -f.Use().Committed
+				keep = -f.Usage().Use().Committed
 			}
 			Do(t, f, 1, Kilo("k", i))
 		}
-		keep += f.Use().Committed
+		keep += f.Usage().Use().Committed
 		o := groupop.Evict{Keep: keep}
 		results := Do(t, f, 2, o, o, o)
 		if results[0].Unmet != (policy == rule.StringsLRU) || results[1].Unmet {
@@ -49,7 +49,7 @@ func TestEvictCanSpareLongValues(t *testing.T) {
 			t.Errorf("%d keys with %d bytes are left, want the long one", s.Keys, s.Bytes)
 		}
 		Do(t, f, 2, groupop.Evict{})
-		if use := f.Use(); use.Committed != 0 {
+		if use := f.Usage().Use(); use.Committed != 0 {
 			t.Errorf("left without sparing: %+v", use)
 		}
 	}

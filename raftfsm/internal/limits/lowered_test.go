@@ -22,12 +22,12 @@ func TestALoweredLimitIsReachedBitByBit(t *testing.T) {
 	each := f.Stats().Bytes / records
 	limit := kept * each
 	Do(t, f, 0, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: limit})})
-	if s := f.Stats(); s.Evicted > maxBacklog || s.Evicted < maxBacklog-1 || !f.SweepDue(0) {
-		t.Errorf("%d records evicted, sweep due: %v, want about %d and that", s.Evicted, f.SweepDue(0), maxBacklog)
+	if s := f.Stats(); s.Evicted > maxBacklog || s.Evicted < maxBacklog-1 || !f.Usage().SweepDue(0) {
+		t.Errorf("%d records evicted, sweep due: %v, want about %d and that", s.Evicted, f.Usage().SweepDue(0), maxBacklog)
 	}
 	// Writes go on, and a replica that starts from a snapshot does as the others do.
 	other := Restored(t, Persist(t, TakeSnapshot(t, f)))
-	for i := 0; f.SweepDue(0); i++ {
+	for i := 0; f.Usage().SweepDue(0); i++ {
 		before := f.Stats()
 		entry := EntryOf(0, nil, Set(fmt.Sprintf("new%d", i), "0123456789"), Set(fmt.Sprintf("newer%d", i), ""))
 		if i%3 == 0 {

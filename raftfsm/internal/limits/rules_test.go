@@ -87,7 +87,7 @@ func TestAPrefixOverItsQuotaTakesNothingFromOthers(t *testing.T) {
 	for i := range 500 {
 		Do(t, f, 1, PushKilos(fmt.Sprint("cache:", i), 20), Kilo("cache:s", i))
 	}
-	if got := f.Rules().Rules; got[0].Keys != 975 || got[1].Bytes > 1<<20 || got[1].Bytes < 1000<<10 {
+	if got := f.Usage().Rules().Rules; got[0].Keys != 975 || got[1].Bytes > 1<<20 || got[1].Bytes < 1000<<10 {
 		t.Errorf("got %+v, want all old keys and a full cache", got)
 	}
 }
@@ -167,7 +167,7 @@ func TestALockedCollectionIsNotEvicted(t *testing.T) {
 			o.TTL = 60_000
 			Do(t, f, 1, o)
 		}
-		if got := f.Use().Committed; got > 1<<20 || !Read(f, op.Stat{Key: []byte("list")}, 0, nil).Found {
+		if got := f.Usage().Use().Committed; got > 1<<20 || !Read(f, op.Stat{Key: []byte("list")}, 0, nil).Found {
 			t.Errorf("%s: %d bytes; want the list kept, and other keys evicted", policy, got)
 		}
 	}
@@ -184,7 +184,7 @@ func TestASnapshotHasRulesAndARestoreUnderWay(t *testing.T) {
 		Do(t, f, 2, o)
 		Do(t, other, 2, o)
 	}
-	if got := other.Rules().Rules; f.Mark() != other.Mark() || got[1].Keys != 1 {
+	if got := other.Usage().Rules().Rules; f.Mark() != other.Mark() || got[1].Keys != 1 {
 		t.Errorf("marks %v and %v, rules %+v; want equal marks, and the key under its rule", f.Mark(), other.Mark(), got)
 	}
 }
@@ -196,9 +196,9 @@ func TestOnlyReadsOfValuesAreHitsAndMisses(t *testing.T) {
 	for _, key := range [][]byte{[]byte("list"), []byte("absent")} {
 		Read(f, op.Elements{Key: key, Name: []byte("lindex"), Args: [][]byte{[]byte("5")}}, 0, nil)
 		Read(f, op.Stat{Key: key}, 0, nil)
-		f.View(key, 0, nil, func(v op.View) { v.Lookup(key) })
+		f.Reads().View(key, 0, nil, func(v op.View) { v.Lookup(key) })
 	}
-	if got := f.Rules().Rules[0]; got.Hits != 1 || got.Misses != 1 {
+	if got := f.Usage().Rules().Rules[0]; got.Hits != 1 || got.Misses != 1 {
 		t.Errorf("%d hits and %d misses, want 1 of each", got.Hits, got.Misses)
 	}
 }

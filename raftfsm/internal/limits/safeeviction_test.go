@@ -63,7 +63,7 @@ func TestReadsKeepTheOnlyKeyWithATTL(t *testing.T) {
 		if !Read(f, op.Get{Key: []byte("session0")}, 1, func([]byte) {}).Found {
 			t.Fatalf("it is evicted after %d writes", i)
 		}
-		f.CollectReads(0, 1000, true, func(key []byte) bool {
+		f.Order().CollectReads(0, 1000, true, func(key []byte) bool {
 			touches = append(touches, key)
 			return true
 		})
@@ -89,7 +89,7 @@ func TestReadsKeepTheOnlyKeyOfARuleAndAKeyAtItsQuota(t *testing.T) {
 			}
 		}
 		var touches [][]byte
-		f.CollectEndangered(3000, false, func(key []byte) bool {
+		f.Order().CollectEndangered(3000, false, func(key []byte) bool {
 			touches = append(touches, key)
 			return true
 		})

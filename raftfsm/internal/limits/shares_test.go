@@ -134,10 +134,10 @@ func TestASweepEvictsAFormerLock(t *testing.T) {
 	t.Parallel()
 	f := Limited(20_000)
 	Do(t, f, 1000, clientLock("lock", 10_000), groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 10, Epoch: 1})})
-	if !Get(f, "lock", 1000).Found || f.SweepDue(1000) {
+	if !Get(f, "lock", 1000).Found || f.Usage().SweepDue(1000) {
 		t.Fatal("a lower limit takes a lock")
 	}
-	if Do(t, f, 1000, op.Expire{Key: []byte("lock")}); !f.SweepDue(1000) {
+	if Do(t, f, 1000, op.Expire{Key: []byte("lock")}); !f.Usage().SweepDue(1000) {
 		t.Error("no sweep is due")
 	}
 	if Do(t, f, 1000, groupop.Sweep{Limit: 1}); f.Stats().Bytes != 0 {

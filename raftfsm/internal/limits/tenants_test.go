@@ -24,10 +24,10 @@ func TestAFlushLeavesTheQuotasOfOtherDatabasesInForce(t *testing.T) {
 	Do(t, f, 1, PushKilos(KeyIn(200, "list"), 100))
 	fillUp(t, f, flushed.Prefix)
 	fillUp(t, f, other.Prefix)
-	before := f.Rules().Rules[2]
+	before := f.Usage().Rules().Rules[2]
 	Do(t, f, 1, op.Flush{Slots: []uint16{0}, HighDatabase: 200})
 	for _, replica := range []*raftfsm.FSM{f, Restored(t, Persist(t, TakeSnapshot(t, f)))} {
-		if got := replica.Rules(); got.Applying || got.Rules[1].Bytes != 0 || got.Rules[2] != before {
+		if got := replica.Usage().Rules(); got.Applying || got.Rules[1].Bytes != 0 || got.Rules[2] != before {
 			t.Errorf("after the flush: %+v, want an empty rule and %+v", got, before)
 		}
 		results := Do(t, replica, 1, PushKilos(KeyIn(200, "new"), 500), PushKilos(KeyIn(201, "new"), 500))

@@ -86,7 +86,7 @@ func timedAnswers(t *testing.T, f *raftfsm.FSM) (answers []any) {
 			}
 			answers = append(answers, res)
 		}
-		answers = append(answers, f.State().Sessions().Len(), f.Undelivered(0, 9, func(op.DeliverySource) bool { return false }))
+		answers = append(answers, f.State().Sessions().Len(), f.Txns().Undelivered(0, 9, func(op.DeliverySource) bool { return false }))
 	}
 	return answers
 }

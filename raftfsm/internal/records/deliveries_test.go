@@ -38,7 +38,7 @@ func alive(op.DeliverySource) bool { return false }
 // putBack does what the leader of the group does at a time.
 func putBack(t Failer, f *raftfsm.FSM, now int64) (results []op.Result) {
 	t.Helper()
-	for _, o := range f.Undelivered(now, 100, alive) {
+	for _, o := range f.Txns().Undelivered(now, 100, alive) {
 		results = append(results, Do(t, f, now, o)...)
 	}
 	return results
@@ -77,7 +77,7 @@ func TestElementsComeBackToTheirPlace(t *testing.T) {
 			if test.then != nil {
 				Do(t, f, 3, test.then)
 			}
-			if early := f.Undelivered(op.DeliveryTime, 100, alive); len(early) > 0 {
+			if early := f.Txns().Undelivered(op.DeliveryTime, 100, alive); len(early) > 0 {
 				t.Errorf("%d are put back too early", len(early))
 			}
 			f = Restored(t, Persist(t, TakeSnapshot(t, f)))
@@ -89,7 +89,7 @@ func TestElementsComeBackToTheirPlace(t *testing.T) {
 			if got := elementsOf(t, f, "k", read); got != test.want {
 				t.Errorf("there is %q, want %q", got, test.want)
 			}
-			if left := f.Undelivered(2*late, 100, alive); len(left) > 0 || f.Stats().Keys != 1 {
+			if left := f.Txns().Undelivered(2*late, 100, alive); len(left) > 0 || f.Stats().Keys != 1 {
 				t.Errorf("%d deliveries and %d keys are left, want 0 and 1", len(left), f.Stats().Keys)
 			}
 		})

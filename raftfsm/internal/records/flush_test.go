@@ -58,7 +58,7 @@ func TestReplicasRemoveFlushedKeysInOneOrder(t *testing.T) {
 	Do(t, f, 1, FlushOf(1<<1, 100))
 	SweepAll(t, f) // some leaves of the table stay emptier than after a restore
 	Do(t, f, 1, FlushOf(1<<2, 0))
-	for i := 0; f.SweepDue(0); i++ {
+	for i := 0; f.Usage().SweepDue(0); i++ {
 		other := Restored(t, Persist(t, TakeSnapshot(t, f)))
 		entry := EntryOf(1, nil, Set(fmt.Sprintf("@db2:{tag}%d", 1+3*i), "new"), groupop.Sweep{Limit: 150})
 		ApplyEntry(t, f, entry)
@@ -99,7 +99,7 @@ func TestFlushTouchesNoKeys(t *testing.T) {
 	f := Flushable(1<<30, rule.StringsLRU)
 	Fill(t, f, 2000, 1)
 	var touched atomic.Int64
-	f.CountRecords(&touched)
+	f.Usage().CountRecords(&touched)
 	Do(t, f, 1, FlushOf(AllDatabases, 1024))
 	if keys := Scanned(f); len(keys) > 0 || touched.Load() > 10 {
 		t.Errorf("a flush and a scan touch %d records, and leave %d keys; want at most 10, and none", touched.Load(), len(keys))
@@ -134,7 +134,7 @@ func TestFlushedKeysStayAbsentInBothHalvesOfASplit(t *testing.T) {
 	t.Parallel()
 	parent := Flushable(1<<30, rule.StringsLRU)
 	Fill(t, parent, 200, 1)
-	captured, at, _, err := parent.CaptureChild(7, 1)
+	captured, at, _, err := parent.Snapshots().CaptureChild(7, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,7 +185,7 @@ func TestRemovalOfAFlushedKeyIsNoWriteForAWatch(t *testing.T) {
 	t.Parallel()
 	f := Flushable(1<<30, rule.StringsLRU)
 	Do(t, f, 1, Set("swept", "v"), Set("written", "v"), FlushOf(1, 0))
-	swept, written := f.WatchKey([]byte("swept")), f.WatchKey([]byte("written"))
+	swept, written := f.Reads().WatchKey([]byte("swept")), f.Reads().WatchKey([]byte("written"))
 	_, version, _ := swept.Status(t.Context(), 0)
 	Do(t, f, 1, Set("written", "again"))
 	SweepAll(t, f)
@@ -203,7 +203,7 @@ func TestFeedIsIncompleteUntilFlushedKeysAreRemoved(t *testing.T) {
 	Do(t, f, 1, Set("k", "v"))
 	Do(t, f, 1, FlushOf(1, 0))
 	waiting := op.Follow{Prefix: true, From: op.Cursor{Index: 2}, Limit: 9, Wait: 100}
-	if res, _, _, ready := f.Await(waiting, 0, func() {}); !ready || res.Version != 2 || res.Found {
+	if res, _, _, ready := f.Reads().Await(waiting, 0, func() {}); !ready || res.Version != 2 || res.Found {
 		t.Errorf("a waiting read: ready %v, %+v; want the index of the flush", ready, res)
 	}
 	proof := op.Follow{Prefix: true, From: op.Cursor{Index: 3}, Limit: 9}

@@ -31,25 +31,25 @@ func TestAllBytesOfACollectionFollowItsUse(t *testing.T) {
 		for i := range 200 {
 			Do(t, f, 1000, field(fmt.Sprint(i), strings.Repeat("x", 1000)))
 		}
-		hash := f.Recency().Group.Bytes()
+		hash := f.Order().Recency().Group.Bytes()
 		for i := range int64(100) {
 			Do(t, f, 2000+100*i, Set(fmt.Sprint("page", i), strings.Repeat("x", 2000)))
 		}
-		if oldest := f.Recency().Group.Dated[0]; oldest != (recency.Use{Time: 1000, Bytes: hash}) || hash < 200_000 {
+		if oldest := f.Order().Recency().Group.Dated[0]; oldest != (recency.Use{Time: 1000, Bytes: hash}) || hash < 200_000 {
 			t.Errorf("%s: the oldest use is %v, want the %d bytes of the hash", name, oldest, hash)
 		}
 		use(f, 20_000)
-		uses := f.Recency().Group.Dated
+		uses := f.Order().Recency().Group.Dated
 		if newest := uses[len(uses)-1]; newest.Time != 20_000 || newest.Bytes < hash-1000 || uses[0].Time < 2000 {
 			t.Errorf("%s: the uses are %v", name, uses)
 		}
-		f.NoteRead([]byte("catalog"))
+		f.Order().NoteRead([]byte("catalog"))
 		var offered []string
-		f.CollectReads(0, 1000, true, func(key []byte) bool {
+		f.Order().CollectReads(0, 1000, true, func(key []byte) bool {
 			offered = append(offered, string(key))
 			return true
 		})
-		uses = f.Recency().Group.Dated
+		uses = f.Order().Recency().Group.Dated
 		if newest := uses[len(uses)-1]; newest.Time != recency.Present || newest.Bytes < hash-1000 || !slices.Equal(offered, []string{"catalog"}) {
 			t.Errorf("%s: after a read, the uses are %v, and the touches %q", name, uses, offered)
 		}
@@ -73,14 +73,14 @@ func TestRecordsOfASnapshotAreUndatedUntilTheirUse(t *testing.T) {
 	t.Parallel()
 	f := newFSMWithPages(t, rule.AllKeysLRU)
 	Do(t, f, 30_000)
-	bytes := f.Recency().Group.Bytes()
+	bytes := f.Order().Recency().Group.Bytes()
 	f = Reloaded(t, f)
-	if got := f.Recency().Group; got.Undated != (recency.Use{Time: 30_000, Bytes: bytes}) {
+	if got := f.Order().Recency().Group; got.Undated != (recency.Use{Time: 30_000, Bytes: bytes}) {
 		t.Errorf("got %v, want %d undated bytes at the snapshot's time", got, bytes)
 	}
 	Do(t, f, 31_000)
 	Do(t, f, 40_000, Set("page7", strings.Repeat("y", 100)))
-	got := f.Recency().Group
+	got := f.Order().Recency().Group
 	if len(got.Dated) != 1 || got.Dated[0].Time != 40_000 || got.Undated.Time != 31_000 || got.Bytes() != bytes {
 		t.Errorf("after a write: %v", got)
 	}
@@ -89,14 +89,14 @@ func TestRecordsOfASnapshotAreUndatedUntilTheirUse(t *testing.T) {
 func TestAChangeOfThePolicyIsNoUse(t *testing.T) {
 	t.Parallel()
 	f := newFSMWithPages(t, rule.StringsLRU)
-	before := f.Recency().Group
+	before := f.Order().Recency().Group
 	if before.Persistent != before.Bytes() {
 		t.Errorf("the default policy spares %d of %d bytes", before.Persistent, before.Bytes())
 	}
 	Do(t, f, 30_000, groupop.Configure{Settings: Current(op.GroupSettings{MaxBytes: 8 << 20, Eviction: op.Eviction(rule.AllKeysLRU)})})
 	for f.State().Records().Order().ClassifySome() {
 	}
-	if got := f.Recency().Group; got.Undated != (recency.Use{Time: 30_000, Bytes: before.Bytes()}) || got.Persistent != 0 {
+	if got := f.Order().Recency().Group; got.Undated != (recency.Use{Time: 30_000, Bytes: before.Bytes()}) || got.Persistent != 0 {
 		t.Errorf("got %v, want %d undated bytes", got, before.Bytes())
 	}
 }
@@ -104,12 +104,12 @@ func TestAChangeOfThePolicyIsNoUse(t *testing.T) {
 func TestReadsCountBeforeTheyAreLogged(t *testing.T) {
 	t.Parallel()
 	f := newFSMWithPages(t, rule.AllKeysLRU)
-	pages := f.Recency().Group.Bytes()
+	pages := f.Order().Recency().Group.Bytes()
 	Do(t, f, 30_000, Set("unused", strings.Repeat("x", 500_000)))
 	for i := range 1500 {
-		f.NoteRead(fmt.Append(nil, "page", i))
+		f.Order().NoteRead(fmt.Append(nil, "page", i))
 	}
-	if read := f.Recency().Group.Read; read < pages*70/100 || read > pages*80/100 {
+	if read := f.Order().Recency().Group.Read; read < pages*70/100 || read > pages*80/100 {
 		t.Errorf("%d bytes count as read, want three quarters of %d", read, pages)
 	}
 }

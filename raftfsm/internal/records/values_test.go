@@ -21,9 +21,9 @@ func answersOf(t *testing.T, f *raftfsm.FSM, other []byte) map[string][]byte {
 	key := []byte("{s}a")
 	answers := map[string][]byte{}
 	answers["get"] = Read(f, op.Get{Key: key}, 0, nil).Value
-	res, _, _ := f.ReadFinished(nil, op.Get{Key: key}, raftfsm.AllPrepared, raftfsm.Reading{})
+	res, _, _ := f.Reads().ReadFinished(nil, op.Get{Key: key}, raftfsm.AllPrepared, raftfsm.Reading{})
 	answers["whole get"] = res.Value
-	res, _ = f.ReadInto(make([]byte, 1, 64), op.Get{Key: key}, 0, nil)
+	res, _ = f.Reads().ReadInto(make([]byte, 1, 64), op.Get{Key: key}, 0, nil)
 	answers["get into memory"] = res.Value
 	answers["get of many"] = Read(f, op.MGet{Keys: [][]byte{[]byte("{s}b"), key}}, 0, nil).Items[1].Value
 	scan := op.Scan{Cursor: op.ScanCursor(op.XXHash.SlotOf(key), nil), Last: op.XXHash.SlotOf(key), Prefix: key, Limit: 10, Values: true}
@@ -103,7 +103,7 @@ func TestReadIntoMemoryDoesNotAllocate(t *testing.T) {
 	var get op.Read = op.Get{Key: []byte("k")}
 	memory := make([]byte, 0, 64)
 	got := testing.AllocsPerRun(100, func() {
-		res, b := f.ReadInto(memory, get, 0, nil)
+		res, b := f.Reads().ReadInto(memory, get, 0, nil)
 		if string(res.Value) != "value" || len(b) != len("value") {
 			t.Errorf("%q in %q", res.Value, b)
 		}

@@ -40,7 +40,7 @@ func TestLongBlocksAreWrittenAndReadInParts(t *testing.T) {
 		flipped := bytes.Clone(s.Bytes())
 		flipped[at] ^= 0x40
 		for _, damaged := range [][]byte{flipped, flipped[:at]} {
-			if _, _, err := f.Load(bytes.NewReader(damaged)); err == nil {
+			if _, _, err := f.Snapshots().Load(bytes.NewReader(damaged)); err == nil {
 				t.Errorf("damage at byte %d of %d is not noticed", at, len(damaged))
 			}
 		}

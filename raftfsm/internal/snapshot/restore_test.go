@@ -288,15 +288,15 @@ func (s watchedSource) Read(p []byte) (int, error) {
 func TestMemoryHeldCountsWhatIsBeingRestored(t *testing.T) {
 	t.Parallel()
 	f, snapshot := NewFSM(), SmallSnapshot(t)
-	before, most := f.MemoryHeld(), int64(0)
-	source := watchedSource{iotest.OneByteReader(bytes.NewReader(snapshot)), func() { most = max(most, f.MemoryHeld()) }}
+	before, most := f.Usage().MemoryHeld(), int64(0)
+	source := watchedSource{iotest.OneByteReader(bytes.NewReader(snapshot)), func() { most = max(most, f.Usage().MemoryHeld()) }}
 	if err := f.Restore(io.NopCloser(source)); err != nil {
 		t.Fatal(err)
 	}
 	if want := before + f.Stats().Bytes - f.Stats().SessionBytes - f.State().Txns().Bytes(); most != want {
 		t.Errorf("%d bytes at most while restoring, want %d", most, want)
 	}
-	if got, want := f.MemoryHeld(), f.Stats().MemoryHeld; got != want {
+	if got, want := f.Usage().MemoryHeld(), f.Stats().MemoryHeld; got != want {
 		t.Errorf("%d bytes after the restore, want %d", got, want)
 	}
 }

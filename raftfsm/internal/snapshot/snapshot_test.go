@@ -161,8 +161,8 @@ func TestReadersAndSnapshotsRunBesideApply(t *testing.T) {
 				f.Stats()
 				f.Mark()
 				f.DigestAt(uint64(i))
-				f.SweepDue(int64(i))
-				f.Old([]byte("k1"))
+				f.Usage().SweepDue(int64(i))
+				f.Order().Old([]byte("k1"))
 				f.Time()
 			}
 		})

@@ -98,15 +98,15 @@ func TestReplacedRecordsCountWhileTheyAreSaved(t *testing.T) {
 	t.Parallel()
 	f := NewFSM()
 	Do(t, f, 1000, op.Set{Key: []byte("old"), Value: make([]byte, 1<<20)})
-	before := f.MemoryHeld()
+	before := f.Usage().MemoryHeld()
 	saved := TakeSnapshot(t, f)
 	Do(t, f, 1000, groupop.Suspend{Restore: 9})
 	Do(t, f, 1000, groupop.EndRestore{Restore: 9, Done: true})
-	if held := f.MemoryHeld(); held < before {
+	if held := f.Usage().MemoryHeld(); held < before {
 		t.Errorf("%d bytes are held while the old records are saved, before it was %d", held, before)
 	}
 	saved.Release()
-	if held := f.MemoryHeld(); held > before/2 {
+	if held := f.Usage().MemoryHeld(); held > before/2 {
 		t.Errorf("%d bytes are held after the snapshot, before it was %d", held, before)
 	}
 }

@@ -58,7 +58,7 @@ func TestEndedTransactionsAreRememberedAsLongAsClientsAsk(t *testing.T) {
 	if f = Restored(t, Persist(t, TakeSnapshot(t, f))); outcome(f, 0) != op.Committed || outcome(f, n-1) != op.Committed || outcome(f, n) != op.Undecided {
 		t.Fatalf("of %d transactions the first is %v, the last %v, the next %v", n, outcome(f, 0), outcome(f, n-1), outcome(f, n))
 	}
-	if f.SweepDue(1000 + askedFor + 1) {
+	if f.Usage().SweepDue(1000 + askedFor + 1) {
 		t.Error("ended transactions are swept as soon as nobody asks for them")
 	}
 	endMany(t, f, 1000+askedFor, n, 1)
@@ -70,7 +70,7 @@ func TestEndedTransactionsAreRememberedAsLongAsClientsAsk(t *testing.T) {
 		t.Errorf("%d transactions are left, want %d", got, keptEnded)
 	}
 	end := int64(1000 + op.DecisionTTL)
-	if f.SweepDue(end-1) || !f.SweepDue(end) {
+	if f.Usage().SweepDue(end-1) || !f.Usage().SweepDue(end) {
 		t.Error("the others are not swept after an hour")
 	}
 	for Do(t, f, end, groupop.Sweep{Limit: 4096})[0].Number > 0 {
@@ -108,7 +108,7 @@ func TestADividedGroupEndsWhatTheOtherCarriesOut(t *testing.T) {
 	wantMoved := func(when string, want ...bool) {
 		t.Helper()
 		var got []bool
-		for _, u := range f.Unresolved(a.Deadline+1, 9) {
+		for _, u := range f.Txns().Abandoned(a.Deadline+1, 9, nil) {
 			got = append(got, u.Moved)
 		}
 		if !slices.Equal(got, want) {

@@ -36,7 +36,7 @@ func restoreInto(t Failer, f *raftfsm.FSM, backup []byte, restore uint64, now in
 // revived returns the group that goes on from a replica with this snapshot.
 func revived(t Failer, snapshot []byte, now int64) *raftfsm.FSM {
 	t.Helper()
-	state, _, err := Restored(t, snapshot).ReviveAt(now)
+	state, _, err := Restored(t, snapshot).Snapshots().ReviveAt(now)
 	if err != nil {
 		t.Fatalf("%v", err)
 	}

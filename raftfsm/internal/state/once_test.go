@@ -218,7 +218,7 @@ func TestSweepRemovesEndedSessions(t *testing.T) {
 	}
 	Do(t, f, 0, op.Set{Key: []byte("k"), TTL: op.MinSessionTTL})
 	Run(t, f, 5, op.Command{Session: 2, Sequence: 1, Op: Incr("n")})
-	if f.SweepDue(op.MinSessionTTL - 1) {
+	if f.Usage().SweepDue(op.MinSessionTTL - 1) {
 		t.Error("a sweep is due before anything has ended")
 	}
 	left := func() (ids []uint64) {
@@ -239,12 +239,12 @@ func TestSweepRemovesEndedSessions(t *testing.T) {
 		{op.MinSessionTTL + 4, 9, 0, []uint64{2}, false},
 		{op.MinSessionTTL + 5, 9, 1, nil, false},
 	} {
-		if !f.SweepDue(step.time) && step.number > 0 {
+		if !f.Usage().SweepDue(step.time) && step.number > 0 {
 			t.Errorf("no sweep is due at %d", step.time)
 		}
 		res := Do(t, f, step.time, groupop.Sweep{Limit: step.limit})[0]
-		if got := left(); res.Number != step.number || !slices.Equal(got, step.left) || f.SweepDue(0) != step.due {
-			t.Errorf("at %d: %d removed, %d left, due %v; want %d, %d, %v", step.time, res.Number, got, f.SweepDue(0), step.number, step.left, step.due)
+		if got := left(); res.Number != step.number || !slices.Equal(got, step.left) || f.Usage().SweepDue(0) != step.due {
+			t.Errorf("at %d: %d removed, %d left, due %v; want %d, %d, %v", step.time, res.Number, got, f.Usage().SweepDue(0), step.number, step.left, step.due)
 		}
 	}
 	if got := f.Stats(); got.SessionBytes != 0 || got.Sessions != 0 {

@@ -34,7 +34,7 @@ func TestReplicasSweepTheSameRecordsAfterASplit(t *testing.T) {
 	}
 	both(groupop.Split{Change: 7, Child: 5, Slots: []groupop.SlotRun{{First: slot, Last: slot}}})
 	both(groupop.EndSplit{Change: 7, Gone: true})
-	for f.SweepDue(1) {
+	for f.Usage().SweepDue(1) {
 		both(groupop.Sweep{Limit: 7})
 	}
 }
@@ -73,7 +73,7 @@ func TestKeysThatASplitHasMovedAreNotCounted(t *testing.T) {
 		t.Errorf("during the split: %d keys, of which %v stay; want 30 and 10", s.Keys, s.WithoutLeaving().Databases)
 	}
 	Do(t, f, 1, groupop.EndSplit{Change: 7, Gone: true})
-	for f.SweepDue(1) {
+	for f.Usage().SweepDue(1) {
 		if s := f.Stats(); s.Keys != 10 || s.Expiring != 5 || s.Databases != (clusterop.DatabaseCounts{ten}) {
 			t.Fatalf("%d keys, by database %v; want %v", s.Keys, s.Databases, ten)
 		}

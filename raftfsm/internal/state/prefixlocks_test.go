@@ -99,7 +99,7 @@ func TestAPreparedCommitOutlastsItsLockAndLists(t *testing.T) {
 		if err := Do(t, f, 2*late, Set("shop:1", "new"))[0].Err; !err.Is(op.ErrLocked) {
 			t.Errorf("a write gets %v, want locked", err)
 		}
-		if !f.Hides(op.Get{Key: []byte("shop:1")}) || f.Hides(op.Get{Key: []byte("blog:1")}) {
+		if !f.Reads().Hides(op.Get{Key: []byte("shop:1")}) || f.Reads().Hides(op.Get{Key: []byte("blog:1")}) {
 			t.Error("exactly the reads under the prefix must wait")
 		}
 		Do(t, f, 3*late, txnop.Finish{Attempt: prepare.Attempt, Commit: commits}, groupop.Sweep{Limit: 100})

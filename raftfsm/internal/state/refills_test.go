@@ -45,7 +45,7 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 				t.Fatalf("the group holds %d and %d bytes", s.Meter().Usage().Total(), stagedBytes(s))
 			}
 		}
-		if _, err := w.Logged.Snapshot(); err == nil || w.Logged.MaySnapshot() {
+		if _, err := w.Logged.Snapshot(); err == nil || w.Logged.Snapshots().MaySnapshot() {
 			t.Fatal("a snapshot could drop the records from the log")
 		}
 		_, staged := w.Logged.State().Restore().Staged()
@@ -61,7 +61,7 @@ func TestARestoreFromTheLogEqualsOneFromMemory(t *testing.T) {
 			}
 		}
 		w.Do(t, now, groupop.Sweep{Limit: 1})
-		if !w.Logged.SnapshotOutdated() || !w.Logged.MaySnapshot() {
+		if !w.Logged.Snapshots().SnapshotOutdated() || !w.Logged.Snapshots().MaySnapshot() {
 			t.Fatal("no snapshot is due after the restore")
 		}
 	})
@@ -105,24 +105,24 @@ func TestAFullReplicaChecksASnapshotBeforeItDropsItsState(t *testing.T) {
 	saved := Persist(t, TakeSnapshot(t, leader))
 	damaged := bytes.Clone(saved)
 	damaged[len(damaged)/2]++
-	if _, _, err := follower.LoadIfRoom(bytes.NewReader(damaged)); err == nil {
+	if _, _, err := follower.Snapshots().LoadIfRoom(bytes.NewReader(damaged)); err == nil {
 		t.Fatal("a damaged snapshot is accepted")
 	}
-	index, install, err := follower.LoadIfRoom(bytes.NewReader(saved))
+	index, install, err := follower.Snapshots().LoadIfRoom(bytes.NewReader(saved))
 	if index != 2 || install != nil || err != nil || Get(follower, "k", 1000).Value[0] != 'a' {
 		t.Fatalf("index %d, loaded: %t, %v; want the snapshot only checked", index, install != nil, err)
 	}
-	if _, install, _ := filled("a", 0).LoadIfRoom(bytes.NewReader(saved)); install == nil {
+	if _, install, _ := filled("a", 0).Snapshots().LoadIfRoom(bytes.NewReader(saved)); install == nil {
 		t.Error("an empty replica does not load the snapshot while it arrives")
 	}
 	saving := TakeSnapshot(t, follower)
 	defer saving.Release()
 	old := follower.State()
-	follower.Unload()
+	follower.Snapshots().Unload()
 	if res := Get(follower, "k", 1000); !res.Err.Is(op.ErrUnavailable) || old.Records().Cache().Len() > 0 {
 		t.Errorf("an unloaded replica answers %+v, or its snapshot keeps the records", res)
 	}
-	if err := follower.Reload(bytes.NewReader(saved)); err != nil || follower.Mark() != leader.Mark() || Get(follower, "k", 1000).Value[0] != 'b' {
+	if err := follower.Snapshots().Reload(bytes.NewReader(saved)); err != nil || follower.Mark() != leader.Mark() || Get(follower, "k", 1000).Value[0] != 'b' {
 		t.Errorf("after the reload: %v at %+v, want %+v", err, follower.Mark(), leader.Mark())
 	}
 }
@@ -136,7 +136,7 @@ func TestAHalfKeepsOnlyItsRoomAfterASplit(t *testing.T) {
 	}
 	before := f.Stats()
 	Do(t, f, 1000, groupop.Split{Change: 5, Child: 2, Slots: []groupop.SlotRun{{First: 0, Last: op.Slots / 2}}}, groupop.EndSplit{Change: 5, Gone: true})
-	if f.MaySnapshot() {
+	if f.Snapshots().MaySnapshot() {
 		t.Error("a snapshot would have both halves")
 	}
 	Do(t, f, 1000, groupop.Sweep{Limit: 512})
@@ -145,10 +145,10 @@ func TestAHalfKeepsOnlyItsRoomAfterASplit(t *testing.T) {
 	if after.Keys > 70 || after.Evicted > 0 || after.Settings.MaxBytes-after.Bytes != free {
 		t.Errorf("after the split: %+v, want about half of the keys, and %d bytes free", after, free)
 	}
-	outdated := f.SnapshotOutdated()
+	outdated := f.Snapshots().SnapshotOutdated()
 	Persist(t, TakeSnapshot(t, f))
-	if !outdated || f.SnapshotOutdated() {
-		t.Errorf("a snapshot is due before the next one: %t, and after it: %t", outdated, f.SnapshotOutdated())
+	if !outdated || f.Snapshots().SnapshotOutdated() {
+		t.Errorf("a snapshot is due before the next one: %t, and after it: %t", outdated, f.Snapshots().SnapshotOutdated())
 	}
 }
 
@@ -183,10 +183,10 @@ func TestASnapshotIsOutdatedIfItExceedsALowerLimit(t *testing.T) {
 	Do(t, f, 1000, Set("k", strings.Repeat("v", 9000)))
 	Persist(t, TakeSnapshot(t, f))
 	Do(t, f, 1000, op.Delete{Key: []byte("k")})
-	before := f.SnapshotOutdated()
+	before := f.Snapshots().SnapshotOutdated()
 	Do(t, f, 1000, groupop.Configure{Settings: CurrentSettings(5000)})
-	if before || !f.SnapshotOutdated() {
-		t.Errorf("it is outdated under the old limit: %t, and under the new one: %t", before, f.SnapshotOutdated())
+	if before || !f.Snapshots().SnapshotOutdated() {
+		t.Errorf("it is outdated under the old limit: %t, and under the new one: %t", before, f.Snapshots().SnapshotOutdated())
 	}
 }
 

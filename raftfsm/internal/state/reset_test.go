@@ -15,7 +15,7 @@ const resetAt = 1_800_000_000_000
 // afterReset returns a group that has the lower half of the slots.
 func afterReset(t *testing.T, number uint64) *raftfsm.FSM {
 	t.Helper()
-	state, err := NewFSM().ResetState(raftfsm.Reset{Group: 2, Number: number, Epoch: 9, Time: resetAt}, func(slot uint16) bool { return slot < op.Slots/2 })
+	state, err := NewFSM().Snapshots().ResetState(raftfsm.Reset{Group: 2, Number: number, Epoch: 9, Time: resetAt}, func(slot uint16) bool { return slot < op.Slots/2 })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestNoSessionIDComesTwiceAfterResetsAndSplits(t *testing.T) {
 	seen := map[uint64]bool{Open(t, NewFSM(), resetAt): true}
 	for number := uint64(1); number <= 2; number++ {
 		parent := afterReset(t, number)
-		state, _, _, err := parent.CaptureChild(10, 1)
+		state, _, _, err := parent.Snapshots().CaptureChild(10, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -96,11 +96,11 @@ func TestTheFirstUseOfAKeyGivesAHint(t *testing.T) {
 	if got := read(all, 60_000); len(got) != 0 {
 		t.Errorf("hints %q from a second read, want none", got)
 	}
-	if !f.Old([]byte("k0")) || f.Old([]byte("k3")) || f.Old([]byte("absent")) {
+	if !f.Order().Old([]byte("k0")) || f.Order().Old([]byte("k3")) || f.Order().Old([]byte("absent")) {
 		t.Error("want k0 old, k3 and an absent key not")
 	}
 	ApplyEntry(t, f, EntryOf(0, keys("k0", "absent", "p")))
-	if f.Old([]byte("k0")) || !f.Old([]byte("k3")) {
+	if f.Order().Old([]byte("k0")) || !f.Order().Old([]byte("k3")) {
 		t.Error("want k0 young after a touch, and k3 old")
 	}
 	if got, want := read(all, 60_000), []string{"k0", "p"}; !slices.Equal(got, want) {

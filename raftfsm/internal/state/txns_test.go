@@ -63,7 +63,7 @@ func TestPreparedKeysAreLocked(t *testing.T) {
 		}
 		var released []<-chan struct{}
 		for _, o := range hidden {
-			_, _, wait := f.ReadFinished(nil, o, raftfsm.AllPrepared, raftfsm.Reading{})
+			_, _, wait := f.Reads().ReadFinished(nil, o, raftfsm.AllPrepared, raftfsm.Reading{})
 			if wait == nil {
 				t.Fatalf("%s does not wait", o.Code())
 			}
@@ -73,7 +73,7 @@ func TestPreparedKeysAreLocked(t *testing.T) {
 			op.Get{Key: []byte("compared")}, op.Get{Key: []byte("read")}, op.Get{Key: []byte("free")},
 			op.Scan{Prefix: []byte("f"), Cursor: op.ScanCursor(0, nil), Last: op.Slots - 1, Limit: 9},
 		} {
-			if _, _, wait := f.ReadFinished(nil, o, raftfsm.AllPrepared, raftfsm.Reading{}); wait != nil {
+			if _, _, wait := f.Reads().ReadFinished(nil, o, raftfsm.AllPrepared, raftfsm.Reading{}); wait != nil {
 				t.Errorf("%s waits for what does not change", o.Code())
 			}
 		}
@@ -155,11 +155,11 @@ func TestWhatIsLeftOfTransactionsEnds(t *testing.T) {
 	Do(t, f, 10, txnop.Prepare{Attempt: prepared, Ops: []op.Op{Add("a")}}, txnop.Prepare{Attempt: finished, Ops: []op.Op{Add("b")}},
 		txnop.Finish{Attempt: finished, Commit: true}, txnop.Decide{Attempt: pending, Commit: true, Ops: []op.Op{Add("c")}, Participants: []uint16{9, 12}},
 		txnop.Decide{Attempt: done, Commit: true, Ops: []op.Op{Add("d")}, Participants: []uint16{9}}, txnop.Forget{Attempt: done}, txnop.Decide{Attempt: AttemptOf(5, 1)})
-	if f.SweepDue(TxnDeadline) || len(f.Unresolved(TxnDeadline, 9)) != 0 {
+	if f.Usage().SweepDue(TxnDeadline) || len(f.Txns().Abandoned(TxnDeadline, 9, nil)) != 0 {
 		t.Error("something is due at the deadline")
 	}
-	left := f.Unresolved(TxnDeadline+1, 9)
-	if len(left) != 2 || len(f.Unresolved(TxnDeadline+1, 1)) != 1 {
+	left := f.Txns().Abandoned(TxnDeadline+1, 9, nil)
+	if len(left) != 2 || len(f.Txns().Abandoned(TxnDeadline+1, 1, nil)) != 1 {
 		t.Fatalf("unresolved: %+v", left)
 	}
 	for _, u := range left {
@@ -167,11 +167,11 @@ func TestWhatIsLeftOfTransactionsEnds(t *testing.T) {
 			t.Errorf("unresolved: %+v", u)
 		}
 	}
-	if !f.SweepDue(TxnDeadline+1) || Do(t, f, TxnDeadline+1, groupop.Sweep{Limit: 9})[0].Number != 1 || f.SweepDue(TxnDeadline+1) {
+	if !f.Usage().SweepDue(TxnDeadline+1) || Do(t, f, TxnDeadline+1, groupop.Sweep{Limit: 9})[0].Number != 1 || f.Usage().SweepDue(TxnDeadline+1) {
 		t.Error("the finished part does not end after the deadline")
 	}
 	hour := int64(TxnDeadline + op.DecisionTTL)
-	if f.SweepDue(hour-1) || Do(t, f, hour, groupop.Sweep{Limit: 9})[0].Number != 2 || f.State().Txns().NumParts()+f.State().Txns().NumDecisions() != 2 {
+	if f.Usage().SweepDue(hour-1) || Do(t, f, hour, groupop.Sweep{Limit: 9})[0].Number != 2 || f.State().Txns().NumParts()+f.State().Txns().NumDecisions() != 2 {
 		t.Errorf("after an hour: %+v", f.Stats())
 	}
 	for id, want := range map[byte]op.Outcome{3: op.Committed, 4: op.Undecided, 5: op.Undecided, 6: op.Undecided} {

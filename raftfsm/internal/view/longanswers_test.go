@@ -55,7 +55,7 @@ func TestAReadOfACollectionReservesBeforeItBuildsItsAnswer(t *testing.T) {
 
 		reader := new(StingyReader)
 		var res op.Result
-		allocated := allocs.By(func() { res, _ = f.ReadAt(0, o, raftfsm.Reading{Clock: 1, Reader: reader}) })
+		allocated := allocs.By(func() { res, _ = f.Reads().ReadAt(0, o, raftfsm.Reading{Clock: 1, Reader: reader}) })
 		hasBuilt := allocated > want.Payload()/3 && !reuse.Poisoning
 		if KindOf(res) != op.KindOutOfMemory || hasBuilt {
 			t.Fatalf("%s: %v after %d allocated bytes, for an answer of %d", line, res.Err, allocated, want.Payload())
@@ -66,14 +66,14 @@ func TestAReadOfACollectionReservesBeforeItBuildsItsAnswer(t *testing.T) {
 		}
 
 		reader.Most = lacks * 5 / 4
-		res, _ = f.ReadAt(0, o, raftfsm.Reading{Clock: 1, Reader: reader})
+		res, _ = f.Reads().ReadAt(0, o, raftfsm.Reading{Clock: 1, Reader: reader})
 		if !bytes.Equal(res.AppendTo(nil), want.AppendTo(nil)) {
 			t.Errorf("%s with the memory: %d bytes, %v; want %d", line, res.Payload(), res.Err, want.Payload())
 		}
 	}
 	for _, line := range []string{"lrange list 0 599", "hget hash 1", "xrange stream - + count 100", "scard set"} {
 		reader := new(StingyReader)
-		res, _ := f.ReadAt(0, commandOf(t, line).(op.Read), raftfsm.Reading{Clock: 1, Reader: reader})
+		res, _ := f.Reads().ReadAt(0, commandOf(t, line).(op.Read), raftfsm.Reading{Clock: 1, Reader: reader})
 		if res.Err != nil || len(reader.Asked) > 0 {
 			t.Errorf("the short answer to %s has asked for %v: %v", line, reader.Asked, res.Err)
 		}

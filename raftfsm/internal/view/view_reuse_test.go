@@ -38,7 +38,7 @@ func TestConcurrentReadsKeepTheirOwnNumbers(t *testing.T) {
 		read := op.Elements(element(number, test.read))
 		readers.Go(func() {
 			for range reads {
-				res, _ := f.ReadInto(nil, read, 1, nil)
+				res, _ := f.Reads().ReadInto(nil, read, 1, nil)
 				if !bytes.Equal(res.Value, number) {
 					t.Errorf("%s: got %q, want %s", test.read, res.Value, number)
 					return
@@ -54,7 +54,7 @@ func TestPoisonOverwritesWhatOutlivesAView(t *testing.T) {
 	f := NewFSM()
 	Do(t, f, 0, Set("a", "value"))
 	var kept op.Record
-	f.View([]byte("a"), 0, nil, func(v op.View) { kept, _ = v.Lookup([]byte("a")) })
+	f.Reads().View([]byte("a"), 0, nil, func(v op.View) { kept, _ = v.Lookup([]byte("a")) })
 	if overwritten := string(kept.Value) != "value"; overwritten != reuse.Poisoning {
 		t.Errorf("after the view, its value is %q; the build tag poison is %v", kept.Value, reuse.Poisoning)
 	}

@@ -63,7 +63,7 @@ func (w *keyWatch) look(state *raftfsm.FSM) error {
 	if logTimeOf(state) < w.time {
 		return nil // timelines overlap
 	}
-	res, _ := state.ReadInto(nil, op.Stat{Key: w.key}, 0, nil)
+	res, _ := state.Reads().ReadInto(nil, op.Stat{Key: w.key}, 0, nil)
 	if res.Err != nil {
 		line := state.Lineage()
 		if line.Open || line.Follows != 0 {
@@ -205,11 +205,11 @@ func (r viewRead) Read(v op.View) op.Result {
 }
 
 func (w *keyWatch) view(state *raftfsm.FSM, use func(op.View)) {
-	state.ReadInto(nil, viewRead{op.Stat{Key: w.key}, use}, 0, nil)
+	state.Reads().ReadInto(nil, viewRead{op.Stat{Key: w.key}, use}, 0, nil)
 }
 
 func (w *keyWatch) versionIn(state *raftfsm.FSM) uint64 {
-	res, _ := state.ReadInto(nil, op.Stat{Key: w.key}, 0, nil)
+	res, _ := state.Reads().ReadInto(nil, op.Stat{Key: w.key}, 0, nil)
 	return res.Version
 }
 
@@ -265,7 +265,7 @@ func (w *keyWatch) compare(v op.View, record op.Record) (*collection.Difference,
 func (w *keyWatch) firstElements(state *raftfsm.FSM) (first *rdb.Part, err error) {
 	wallNow := func() int64 { return state.Time() + w.clock.WallOffset }
 	source := transfer.CollectionAt(w.key, wallNow, func(o op.Elements) op.Result {
-		res, _ := state.ReadInto(nil, o, 0, nil)
+		res, _ := state.Reads().ReadInto(nil, o, 0, nil)
 		return res
 	})
 	enough := errors.New("one part is enough")

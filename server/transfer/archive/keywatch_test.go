@@ -82,7 +82,7 @@ func randomChange(random *rand.Rand, patterns []string) op.Element {
 
 // rowsOf returns the sorted elements of k.
 func rowsOf(r *recorder, read string) (rows []string) {
-	res, _ := r.state.ReadInto(nil, op.Elements(command(read)), 0, nil)
+	res, _ := r.state.Reads().ReadInto(nil, op.Elements(command(read)), 0, nil)
 	answer, _ := res.Elements()
 	width := 1
 	if answer.Shape == collection.Dict || answer.Shape == collection.Scored {

@@ -39,8 +39,8 @@ func TestAShiftedHashKeepsItsPagesAndWallTimes(t *testing.T) {
 		return nil
 	}))
 	ends := op.Elements{Key: key, Name: []byte("hash|ends")}
-	got, _ := target.ReadInto(nil, ends, 0, nil)
-	want, _ := source.ReadInto(nil, ends, 0, nil)
+	got, _ := target.Reads().ReadInto(nil, ends, 0, nil)
+	want, _ := source.Reads().ReadInto(nil, ends, 0, nil)
 	if err != nil || got.TTL != 1000 || !bytes.Equal(got.Detail, want.Detail) {
 		t.Errorf("got %v, the next end in %d ms, and %.80q; want %.80q", err, got.TTL, got.Detail, want.Detail)
 	}

@@ -49,7 +49,7 @@ func (p *replay) selectSlot(slot uint16, wanted func(key []byte) bool) ([]op.Ado
 	owners := map[uint64]bool{}
 	count := 0
 	decoded := 0 // bytes of compressed strings
-	p.state.SelectRecords(slot, isWantedKey, func(r op.Adopted) {
+	p.state.Reads().SelectRecords(slot, isWantedKey, func(r op.Adopted) {
 		count++
 		if r.Stored != nil {
 			decoded += len(r.Value)
@@ -64,14 +64,14 @@ func (p *replay) selectSlot(slot uint16, wanted func(key []byte) bool) ([]op.Ado
 	}
 	isWantedPage := func(key []byte) bool { return isPage(key) && owners[op.PageOwner(key)] }
 	if len(owners) > 0 {
-		p.state.SelectRecords(slot, isWantedPage, func(op.Adopted) { count++ })
+		p.state.Reads().SelectRecords(slot, isWantedPage, func(op.Adopted) { count++ })
 	}
 	if err := p.reader.Guard.Reserve(int64(count)*recordBytes + int64(decoded)); err != nil {
 		return nil, fmt.Errorf("slot %d has %d keys and pages to compare: %w", slot, count, err)
 	}
 	records := make([]op.Adopted, 0, count)
 	isWanted := func(key []byte) bool { return isWantedPage(key) || isWantedKey(key) }
-	p.state.SelectRecords(slot, isWanted, func(r op.Adopted) { records = append(records, r) })
+	p.state.Reads().SelectRecords(slot, isWanted, func(r op.Adopted) { records = append(records, r) })
 	slices.SortFunc(records, func(a, b op.Adopted) int { return cmp.Compare(a.Version, b.Version) })
 	return records, nil
 }
@@ -129,7 +129,7 @@ func (w partWriter) Write(b []byte) (int, error) {
 }
 
 func writeSnapshot(state *raftfsm.FSM, out io.Writer) error {
-	snapshot, err := state.Capture()
+	snapshot, err := state.Snapshots().Capture()
 	if err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func (s *Source) endPause(ctx context.Context, backup string, committed []txnop.
 func (s *Source) captureDuring(ctx context.Context, p *pause, committed []txnop.Finish, capture func() error) error {
 	var entry op.EntryBuilder
 	for _, finish := range committed {
-		if s.group.FSM.Prepared(finish.Attempt) {
+		if s.group.FSM.Txns().Prepared(finish.Attempt) {
 			entry.Add(group.Encode(finish))
 		}
 	}

@@ -44,7 +44,7 @@ func (co *Coordinator) HandleStep(ctx context.Context, c Call) (a Answer) {
 	case c.Step == backupPause:
 		err = s.pauseWrites(ctx, c.Name)
 		if err == nil {
-			a.Committed = s.group.FSM.Committed()
+			a.Committed = s.group.FSM.Txns().Committed()
 		}
 	case c.Step == backupCapture:
 		err = s.copyPaused(ctx, c)
@@ -69,7 +69,7 @@ func (s *Source) probeBackup(ctx context.Context, c Call) error {
 	if err := cmp.Or(s.group.Full(), s.checkSlots(c.Epoch)); err != nil {
 		return err
 	}
-	state, err := s.group.FSM.Capture()
+	state, err := s.group.FSM.Snapshots().Capture()
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (s *Source) probeBackup(ctx context.Context, c Call) error {
 func (s *Source) copyPaused(ctx context.Context, c Call) error {
 	var state consensus.Captured
 	err := s.endPause(ctx, c.Name, c.Committed, func() (err error) {
-		state, err = s.group.FSM.Capture()
+		state, err = s.group.FSM.Snapshots().Capture()
 		return err
 	})
 	err = cmp.Or(err, s.checkSlots(c.Epoch))

@@ -17,7 +17,7 @@ import (
 // Maintain is called at every tick. It does not block.
 func (c *Compressor) Maintain() {
 	p := c.currentPolicy()
-	stored := c.group.FSM.Dictionaries()
+	stored := c.group.FSM.Usage().Dictionaries()
 	for _, d := range stored {
 		c.node.decoders.Serve(d.Dictionary)
 	}
@@ -35,7 +35,7 @@ func (c *Compressor) Maintain() {
 
 func (c *Compressor) mayPropose() bool {
 	g := c.group
-	return g.Raft.Leads() && g.Full() == nil && g.FSM.Lineage().Follows == 0 && !g.FSM.Unloaded() && g.TimeSource.Settled()
+	return g.Raft.Leads() && g.Full() == nil && g.FSM.Lineage().Follows == 0 && !g.FSM.Snapshots().Unloaded() && g.TimeSource.Settled()
 }
 
 // followLocked gives each scope its current dictionary. Followers do that too, so the first write of a new leader has one.

@@ -13,7 +13,7 @@ const arrivalTime = 5 * time.Second
 // Progress returns the fields Dictionaries and Learning of an clusterop.RuleReport. Imports wait by them.
 func (c *Compressor) Progress() (dictionaries, learning []string) {
 	current := map[string]bool{} // a flush retires a dictionary before its scope hears of that
-	for _, d := range c.group.FSM.Dictionaries() {
+	for _, d := range c.group.FSM.Usage().Dictionaries() {
 		if !d.Retired {
 			current[d.Dictionary.Scope()] = true
 		}

@@ -106,7 +106,7 @@ func readValue(ctx context.Context, g *group.Group, key []byte) (value []byte) {
 		}
 	}
 	for {
-		_, released := g.FSM.View(key, g.Now(), nil, read)
+		_, released := g.FSM.Reads().View(key, g.Now(), nil, read)
 		if released == nil || ctx.Err() != nil {
 			return value
 		}

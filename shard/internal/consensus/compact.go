@@ -55,7 +55,7 @@ type compactor struct {
 	host       *Host
 	group      uint64
 	log        *slog.Logger
-	machine    largeMachine
+	machine    LargeMachine
 	stateBytes func() int64 // see Config
 	logs       *aheadLogs
 	snapshots  storage.SnapshotStore

@@ -31,7 +31,7 @@ type instance struct {
 	votes      *voteStore // wraps the stable store of store
 	logs       *aheadLogs // wraps the log of store
 	machine    Machine
-	large      largeMachine  // the same machine
+	large      LargeMachine  // the same machine
 	blank      func() []byte // see Config
 	stateBytes func() int64  // see Config
 

@@ -1,11 +1,9 @@
 package consensus
 
-import (
-	"io"
-)
+import "io"
 
-// largeMachine has the optional methods of a [Machine] whose state may not fit into memory twice. raftfsm.FSM documents them.
-type largeMachine interface {
+// LargeMachine has the optional methods of a [Machine] whose state may not fit into memory twice. raftfsm.Machine documents them.
+type LargeMachine interface {
 	LoadIfRoom(snapshot io.Reader) (index uint64, install func() error, err error)
 	VerifySnapshot(snapshot io.Reader) (index uint64, err error)
 	Reload(snapshot io.Reader) error
@@ -15,8 +13,8 @@ type largeMachine interface {
 	SnapshotOutdated() bool
 }
 
-func largeMachineOf(m Machine) largeMachine {
-	if large, ok := m.(largeMachine); ok {
+func largeMachineOf(m Machine) LargeMachine {
+	if large, ok := m.(LargeMachine); ok {
 		return large
 	}
 	return fittingMachine{m}

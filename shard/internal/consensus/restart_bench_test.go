@@ -73,7 +73,7 @@ func runOnDisk(b *testing.B, dir string, kind storage.LogKind, use func(*Replica
 	}
 	fsm := raftfsm.New(raftfsm.Config{Group: "1"})
 	r, err := newTestHost(b, "n1", store, network, 0).Open(Config{
-		Group: 1, Generation: 1, Members: membersOn("n1"), Machine: fsm,
+		Group: 1, Generation: 1, Members: membersOn("n1"), Machine: fsm.Machine(),
 		Blank:      func() []byte { return new(op.EntryBuilder).Build(1, nil) },
 		StateBytes: func() int64 { return fsm.Stats().Bytes },
 	})

@@ -49,7 +49,7 @@ const sweepLimit = 512
 // sweep proposes to remove expired records. Only the leader does this, so all replicas remove the
 // same ones. If more have expired, it continues by itself.
 func (d *Leader) sweep() {
-	if !d.group.Raft.Leads() || !d.group.FSM.SweepDue(d.group.Now()) {
+	if !d.group.Raft.Leads() || !d.group.FSM.Usage().SweepDue(d.group.Now()) {
 		return
 	}
 	wasIdle := d.sweeping.CompareAndSwap(false, true)
@@ -71,7 +71,7 @@ const maxRequeued = 512
 // requeue puts back the elements that nodes have popped for clients, and did not deliver in time. Most often such a node has died. Only
 // the leader does this.
 func (d *Leader) requeue() {
-	back := d.group.FSM.Undelivered(d.group.Now(), maxRequeued, d.isUnreachable)
+	back := d.group.FSM.Txns().Undelivered(d.group.Now(), maxRequeued, d.isUnreachable)
 	if len(back) == 0 {
 		return
 	}

@@ -44,7 +44,7 @@ func (o *openingStates) add(state *raftfsm.FSM) (remove func()) {
 
 func (o *openingStates) memoryHeld() (bytes int64) {
 	for state := range o.states.Range {
-		bytes += state.(*raftfsm.FSM).MemoryHeld()
+		bytes += state.(*raftfsm.FSM).Usage().MemoryHeld()
 	}
 	return bytes
 }

@@ -29,7 +29,7 @@ func NewRecords(mg *Manager) *Records { return &Records{manager: mg, table: mg.T
 func (rs *Records) MemoryHeld() int64 {
 	bytes := rs.manager.opening.memoryHeld()
 	for _, r := range rs.table.All() {
-		bytes += r.Group.FSM.MemoryHeld()
+		bytes += r.Group.FSM.Usage().MemoryHeld()
 	}
 	return bytes
 }
@@ -37,7 +37,7 @@ func (rs *Records) MemoryHeld() int64 {
 // CountRecords adds 1 to count whenever one of the node's present replicas touches a record. It is for tests.
 func (rs *Records) CountRecords(count *atomic.Int64) {
 	for _, r := range rs.table.All() {
-		r.Group.FSM.CountRecords(count)
+		r.Group.FSM.Usage().CountRecords(count)
 	}
 }
 
@@ -48,10 +48,10 @@ func (rs *Records) RecordUse() sizing.RecordUse { return rs.RecordUseOf(nil) }
 func (rs *Records) RecordUseOf(key []byte) sizing.RecordUse {
 	use := sizing.RecordUse{Held: rs.MemoryHeld()}
 	for _, r := range rs.table.All() {
-		g := r.Group.FSM.Use()
+		g := r.Group.FSM.Usage().Use()
 		g.Group = r.Group.ID
 		if len(key) > 0 {
-			g.Own = r.Group.FSM.RuleUse(key)
+			g.Own = r.Group.FSM.Usage().RuleUse(key)
 		}
 		use.Groups = append(use.Groups, g)
 	}
@@ -118,7 +118,7 @@ func (rs *Records) conditionsHold(ctx context.Context, m *placement.Map, conditi
 		if states[group] == nil {
 			states[group] = rs.currentState(ctx, group)
 		}
-		if states[group] == nil || (states[group].SizeOf(key) > 0) != condition.Exists {
+		if states[group] == nil || (states[group].Usage().SizeOf(key) > 0) != condition.Exists {
 			return false
 		}
 	}
@@ -136,11 +136,11 @@ func (rs *Records) checkQuota(ctx context.Context, m *placement.Map, share quota
 			growth += rs.currentSize(ctx, m.GroupOf(m.SlotOf(w.CopyOf)), w.CopyOf)
 		}
 		if w.Frees && fsm != nil {
-			growth -= fsm.SizeOf(key)
+			growth -= fsm.Usage().SizeOf(key)
 		}
 	}
 	if fsm != nil {
-		use := fsm.RuleUse(keys[0])
+		use := fsm.Usage().RuleUse(keys[0])
 		kept = use.Bytes - use.Evictable
 	}
 	r := m.Rules[share.rule]
@@ -172,5 +172,5 @@ func (rs *Records) currentSize(ctx context.Context, group uint64, key []byte) in
 	if fsm == nil {
 		return 0
 	}
-	return fsm.SizeOf(key)
+	return fsm.Usage().SizeOf(key)
 }

@@ -94,7 +94,7 @@ func (r *Replica) noteUsage(m *placement.Map) (changed bool) {
 	wastesMore := m.Bonus > 0 && now.overhead-r.reported.overhead > limit/overheadStep
 	changed = m.Settings.Automatic && (wastesMore || differs(r.reported.bytes, now.bytes, limit))
 	now.prefixes = map[string]int64{}
-	rules := fsm.Rules().Rules
+	rules := fsm.Usage().Rules().Rules
 	for _, s := range rules {
 		if rulematch.DividesQuota(s.Rule) {
 			now.prefixes[s.Prefix] = s.Bytes
@@ -131,7 +131,7 @@ func (r *Replica) describeRecency() []byte {
 	if !r.Group.Raft.Leads() || !r.Group.Map().Lends() {
 		return nil
 	}
-	return op.EncodeDetail(r.Group.FSM.Recency())
+	return op.EncodeDetail(r.Group.FSM.Order().Recency())
 }
 
 // describeLoans adds the group's loans to a status, and what the meta leader must know to take them back.
@@ -151,7 +151,7 @@ func (r *Replica) describeLoans(s *clusterop.ReplicaStatus) {
 	s.Rules.Kept = map[string]int64{}
 	for i, quota := range m.Rules {
 		if g.Loans.Quotas[quota.Prefix] != 0 {
-			use := r.Group.FSM.RuleUse([]byte(quota.Prefix))
+			use := r.Group.FSM.Usage().RuleUse([]byte(quota.Prefix))
 			s.Rules.Loans[quota.Prefix] = use.Quota - shares[i]
 			s.Rules.Kept[quota.Prefix] = use.Bytes - use.Evictable
 		}

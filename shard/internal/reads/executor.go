@@ -24,7 +24,7 @@ func (rd *Reader) View(ctx context.Context, group uint64, key []byte, bound uint
 	}
 	clock = r.freshness.leaderClock(clock)
 	if r.group.FSM.Applied() >= bound {
-		if ok, _ := r.group.FSM.View(key, clock, nil, read); ok {
+		if ok, _ := r.group.FSM.Reads().View(key, clock, nil, read); ok {
 			return true
 		}
 	}
@@ -33,7 +33,7 @@ func (rd *Reader) View(ctx context.Context, group uint64, key []byte, bound uint
 	defer r.group.Batcher.Urge()()
 	r.askToAnnounce(ctx) // without it, the announcement comes some ms later
 	for r.group.FSM.Wait(ctx, bound) == nil {
-		ok, released := r.group.FSM.View(key, clock, nil, read)
+		ok, released := r.group.FSM.Reads().View(key, clock, nil, read)
 		if released == nil {
 			return ok
 		}

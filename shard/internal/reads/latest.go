@@ -146,7 +146,7 @@ func (r *Replica) decodeRead(request []byte) (op.Request, *op.Error) {
 // readLatest answers a read from a state that is the latest at the leader's time now. If a
 // transaction may change the result, the leader must answer: it waits for the transaction.
 func (r *Replica) readLatest(req op.Request, now int64, reply op.Replier) op.Result {
-	res, _, released := r.group.FSM.ReadFinished(nil, req.Op.(op.Read), raftfsm.AllPrepared, r.reading(now, req.NoTouch, reply))
+	res, _, released := r.group.FSM.Reads().ReadFinished(nil, req.Op.(op.Read), raftfsm.AllPrepared, r.reading(now, req.NoTouch, reply))
 	if released != nil {
 		return op.Fail(r.group.WrongNodeError(r.group.Raft.Leader(), "the leader must wait for a transaction that may change what is read"))
 	}

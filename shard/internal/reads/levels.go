@@ -47,7 +47,7 @@ func (r *Replica) readNow(o op.Read, noTouch bool, level op.Level, bound uint64,
 			reply.Reply(op.Fail(r.group.NotLeaderError()))
 			return
 		}
-		if r.group.FSM.Hides(o) { // Finish and the read index then share their round trip
+		if r.group.FSM.Reads().Hides(o) { // Finish and the read index then share their round trip
 			r.group.Batcher.Hurry()
 		}
 		r.group.Raft.ReadIndex(func(_ uint64, err error) {

@@ -40,7 +40,7 @@ func (r *Replica) readFinished(o op.Read, noTouch bool, awaited raftfsm.Awaited,
 // tryRead answers o and returns nil, or returns the channel to wait on.
 func (r *Replica) tryRead(o op.Read, noTouch bool, awaited raftfsm.Awaited, reply op.Replier) (released <-chan struct{}) {
 	lent := r.values.Get().(*[]byte)
-	res, memory, released := r.group.FSM.ReadFinished(*lent, o, awaited, r.reading(r.clockFor(o), noTouch, reply))
+	res, memory, released := r.group.FSM.Reads().ReadFinished(*lent, o, awaited, r.reading(r.clockFor(o), noTouch, reply))
 	if released == nil {
 		reply.Reply(res)
 	}
@@ -84,7 +84,7 @@ func (r *Replica) awaitRead(o op.Read, noTouch bool, awaited raftfsm.Awaited, re
 func (r *Replica) stopWaiting(o op.Read, noTouch bool, awaited raftfsm.Awaited, reply op.Replier, why *op.Error) {
 	res := op.Fail(why)
 	if awaited == raftfsm.AcknowledgedHere {
-		res, _ = r.group.FSM.ReadInto(nil, o, r.clockFor(o), r.hintUnless(noTouch))
+		res, _ = r.group.FSM.Reads().ReadInto(nil, o, r.clockFor(o), r.hintUnless(noTouch))
 	}
 	reply.Reply(res)
 }

@@ -60,7 +60,7 @@ func (w *wait) poll() {
 		w.mu.Unlock()
 		return
 	}
-	res, most, forget, ready := w.replica.group.FSM.Await(w.op, w.replica.group.Clock(), w.poll)
+	res, most, forget, ready := w.replica.group.FSM.Reads().Await(w.op, w.replica.group.Clock(), w.poll)
 	if !ready {
 		w.forget = forget
 		due := w.ends
@@ -87,7 +87,7 @@ func (w *wait) timeOut() {
 			w.end(op.Fail(r.behindError("cannot show how old it is")))
 			return
 		}
-		res, _ := r.group.FSM.ReadInto(nil, w.op, r.group.Clock(), nil)
+		res, _ := r.group.FSM.Reads().ReadInto(nil, w.op, r.group.Clock(), nil)
 		w.end(res)
 	})
 }

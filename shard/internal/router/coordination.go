@@ -91,8 +91,8 @@ func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared 
 	if err := g.FSM.Wait(ctx, prepared.Index); err != nil {
 		return g.FSM.Shown(), false
 	}
-	_ = g.FSM.AwaitFinished(ctx) // it also waits for other attempts
-	finished = !g.FSM.Prepared(a)
+	_ = g.FSM.Txns().AwaitFinished(ctx) // it also waits for other attempts
+	finished = !g.FSM.Txns().Prepared(a)
 	return g.FSM.Shown(), finished
 }
 

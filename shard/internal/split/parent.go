@@ -229,7 +229,7 @@ func (p *Parent) copyForChild(c *placement.Change) error {
 		return errors.New("a restore is under way")
 	}
 	id := rand.Uint64() | 1
-	state, index, first, err := p.fsm.CaptureChild(c.ID, id)
+	state, index, first, err := p.fsm.Snapshots().CaptureChild(c.ID, id)
 	if err != nil {
 		return err
 	}

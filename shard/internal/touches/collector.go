@@ -62,14 +62,14 @@ func (c *Collector) BeforeEntry(unapplied int) (parts [][][]byte) {
 		list.Add(key)
 	}
 	c.queued = nil
-	c.FSM.CollectEndangered(growthFactor*int64(unapplied)+growthSlack, c.shrinking > 0, list.Add)
+	c.FSM.Order().CollectEndangered(growthFactor*int64(unapplied)+growthSlack, c.shrinking > 0, list.Add)
 	c.followInsertsLocked(&list)
 	return list.Parts
 }
 
 // followInsertsLocked advances the lap in step with the new keys.
 func (c *Collector) followInsertsLocked(list *List) {
-	progress, filling := c.FSM.ReadProgress()
+	progress, filling := c.FSM.Order().ReadProgress()
 	inserts := progress.Inserts - min(c.inserts, progress.Inserts) // a snapshot starts the count again
 	c.inserts = progress.Inserts
 	if !filling || inserts == 0 {
@@ -79,5 +79,5 @@ func (c *Collector) followInsertsLocked(list *List) {
 		c.position = 0
 	}
 	end := c.position + uint32(min(lapsPerTurnover*inserts, stride))
-	c.position = c.FSM.CollectReads(c.position, end, true, list.Add)
+	c.position = c.FSM.Order().CollectReads(c.position, end, true, list.Add)
 }

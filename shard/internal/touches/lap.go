@@ -43,7 +43,7 @@ func (l *Lap) Running() bool { return l.running }
 
 // Next returns the keys that a leader should log now, or that a follower should send. They fit into one entry.
 func (l *Lap) Next(now time.Time, leads bool) [][]byte {
-	progress, filling := l.FSM.ReadProgress()
+	progress, filling := l.FSM.Order().ReadProgress()
 	budget := max(2*time.Duration(progress.Positions), leastBudget)
 	touchInterval := max(refillTime/budget, leastInterval)
 	if leads && (!filling || l.spent.Sub(now) > budget*touchInterval) {
@@ -55,7 +55,7 @@ func (l *Lap) Next(now time.Time, leads bool) [][]byte {
 	list := List{MaxParts: 1}
 	for full := false; l.running && !full; {
 		end := l.position + stride
-		l.position = l.FSM.CollectReads(l.position, end, leads, list.Add)
+		l.position = l.FSM.Order().CollectReads(l.position, end, leads, list.Add)
 		full = l.position < end
 		l.running = l.position < progress.Positions
 	}

@@ -70,7 +70,7 @@ func (l *leader) Set(keys []int) {
 
 func (l *leader) Get(keys []int) (hits []bool) {
 	for _, key := range keys {
-		res, _ := l.FSM.ReadInto(nil, op.Get{Key: keyOf(key)}, 1, func([]byte) {})
+		res, _ := l.FSM.Reads().ReadInto(nil, op.Get{Key: keyOf(key)}, 1, func([]byte) {})
 		hits = append(hits, res.Found)
 	}
 	l.now = l.now.Add(time.Duration(len(keys)) * l.readTime)
@@ -155,7 +155,7 @@ func TestAFollowerReportsEachReadOnceUntilItRepeats(t *testing.T) {
 	for _, key := range span(0, 100) { // others take their positions
 		l.write(op.Delete{Key: keyOf(key)})
 	}
-	l.FSM.RepeatReads()
+	l.FSM.Order().RepeatReads()
 	if got := reported(); got != 29_000 {
 		t.Errorf("%d keys are repeated, want the 29000 that have not moved", got)
 	}
