@@ -84,7 +84,6 @@ func (n *standIn) BeforeCommit(write func())           { write() }
 func (n *standIn) WatchKey([]byte) op.KeyWatch         { return nil }
 func (n *standIn) Proposed(_, _ uint64) bool           { return false }
 func (n *standIn) Deposed(uint64) (time.Time, bool)    { return time.Time{}, false }
-func (n *standIn) Roster() *roster.Roster              { return nil }
 func (n *standIn) ReadBatches() *readbatch.Client      { return nil }
 func (n *standIn) RecordUseOf([]byte) sizing.RecordUse { return sizing.RecordUse{} }
 func (n *standIn) Connection(string) uint64            { return 0 }
@@ -253,4 +252,10 @@ func TestSkippingAnAnswerLeavesAnswersOff(t *testing.T) {
 	c := connect(t, newTestNode(t))
 	c.send("CLIENT REPLY OFF", "CLIENT REPLY SKIP", "PING", "PING")
 	c.want("CLIENT REPLY ON", "+OK")
+}
+
+func (n *standIn) Roster() *roster.Roster {
+	return roster.New(context.Background(), roster.Config{
+		Self: n.ID(), Others: n.Others, Reachable: n.Reachable, Describe: func() (roster.Member, []roster.Claim) { return roster.Member{}, nil },
+	})
 }

@@ -3,16 +3,13 @@ package resp
 import (
 	"context"
 	"errors"
-	"maps"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/placement/roster"
 	"github.com/ringraft/ringraft/server/resp/internal/failover"
 	"github.com/ringraft/ringraft/server/resp/internal/keyevents"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
@@ -140,7 +137,7 @@ func (p *port) audience() pubsub.Audience {
 	return pubsub.PlainClients
 }
 
-// view returns the newest view of a node with a roster. It may be incomplete.
+// view returns the newest view. It may be incomplete.
 func (p *port) view() *topology.View {
 	if v := p.latest.Load(); p.isNewest(v) {
 		return v
@@ -148,17 +145,13 @@ func (p *port) view() *topology.View {
 	p.building.Lock()
 	defer p.building.Unlock()
 	if !p.isNewest(p.latest.Load()) {
-		p.latest.Store(p.newView(p.server.roster.View()))
+		p.latest.Store(topology.NewView(p.server.cfg.Cluster.Map(), p.server.roster.View(), p.name()))
 	}
 	return p.latest.Load()
 }
 
 func (p *port) isNewest(v *topology.View) bool {
 	return v != nil && v.Roster == p.server.roster.View() && v.Map == p.server.cfg.Cluster.Map()
-}
-
-func (p *port) newView(known *roster.View) *topology.View {
-	return topology.NewView(p.server.cfg.Cluster.Map(), known, p.name())
 }
 
 // viewFor returns the complete view of a client's port.
@@ -169,21 +162,17 @@ func (s *Server) viewFor(client *session.Session) (*topology.View, error) {
 	return s.plain.completeView()
 }
 
-// completeView is view for any node, and for commands that need all slots.
-func (p *port) completeView() (v *topology.View, err error) {
+// completeView is view for commands that need all slots.
+func (p *port) completeView() (*topology.View, error) {
 	s := p.server
 	if err := s.cfg.Node.Starting(); err != nil {
 		return nil, wire.Error("LOADING " + err.Error())
 	}
-	if s.roster == nil {
-		v = p.newView(s.survey.Roster(s.ctx, slices.Sorted(maps.Keys(s.cfg.Cluster.GroupSlots()))))
-	} else {
-		if p.defaults.ClusterPort {
-			s.roster.AwaitFirstCards(s.serving) // until then, this node would name itself as the master of all its groups
-		}
-		s.roster.Refresh()
-		v = p.view()
+	if p.defaults.ClusterPort {
+		s.roster.AwaitFirstCards(s.serving) // until then, this node would name itself as the master of all its groups
 	}
+	s.roster.Refresh()
+	v := p.view()
 	if !v.Complete() {
 		return nil, wire.Error("CLUSTERDOWN this node does not know its own address")
 	}

@@ -116,9 +116,6 @@ func (cfg ServerConfig) withDefaults() (ServerConfig, error) {
 	if !listens || cfg.Cluster == nil || cfg.Node == nil || cfg.Replicas == nil {
 		return cfg, errors.New("resp server: Listener, Cluster, Node and Replicas must be set")
 	}
-	if cfg.ClusterListener != nil && cfg.Node.Roster() == nil {
-		return cfg, errors.New("resp server: with a ClusterListener, Node must have a roster")
-	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	if cfg.Places == nil {
 		cfg.Places = stream.NewPlaces(4096, cfg.Logger)

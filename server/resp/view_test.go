@@ -2,16 +2,15 @@ package resp
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/server/resp/internal/peers"
+	"github.com/ringraft/ringraft/placement/roster"
 	"github.com/ringraft/ringraft/server/resp/internal/topology"
 )
 
@@ -27,18 +26,18 @@ func (n *toldNode) Reachable(string) bool { return true }
 func (n *toldNode) Map() placement.Map    { return threeNodes(len(n.leaders)) }
 func (n *toldNode) MapEpoch() uint64      { return 1 }
 
-func (n *toldNode) Answer(_ op.Request, reply op.Replier) {
-	n.served.Add(1)
-	var nodes []clusterop.NodeStatus
-	for i, id := range []string{"n1", "n2", "n3"} {
-		s := clusterop.NodeStatus{Node: id, State: "up", Redis: fmt.Sprintf("127.0.0.1:%d", 7001+i)}
+func (n *toldNode) Roster() *roster.Roster {
+	member := func(port int) roster.Member { return roster.Member{Redis: fmt.Sprint("127.0.0.1:", port), Ready: true} }
+	describe := func() (_ roster.Member, claims []roster.Claim) {
 		for group, leader := range n.leaders {
-			role := map[bool]string{true: "leader", false: "follower"}[leader == id]
-			s.Replicas = append(s.Replicas, clusterop.ReplicaStatus{Group: uint64(group + 1), Role: role, Term: 1})
+			claims = append(claims, roster.Claim{Group: uint64(group + 1), Term: 1, Node: leader})
 		}
-		nodes = append(nodes, s)
+		return member(7002), claims
 	}
-	reply.Reply(op.Result{Detail: op.EncodeDetail(nodes)})
+	r := roster.New(context.Background(), roster.Config{Self: n.ID(), Others: n.Others, Reachable: n.Reachable, Describe: describe})
+	r.Handle("n1", roster.Card{Start: 1, Number: 1, Member: member(7001)})
+	r.Handle("n3", roster.Card{Start: 1, Number: 1, Member: member(7003)})
+	return r
 }
 
 // TestClusterCommandsTellOfAllNodes asks one node of three, then again when it leads no
@@ -92,7 +91,6 @@ func testClusterCommands(t *testing.T) {
 		shard("[:0 :4095 :12288 :16383]", "n1", "n2", "n3"), shard("[:4096 :8191]", "n2", "n1", "n3"), shard("[:8192 :12287]", "n3", "n1", "n2"),
 	}))
 	node.leaders[1] = "n3"
-	time.Sleep(peers.StatusLife)
 	c.want("CLUSTER NODES", line("n1", "master - 0 0 1 connected 0-4095 12288-16383")+
 		line("n2", "myself,slave "+ids["n1"]+" 0 0 1 connected")+
 		line("n3", "master - 0 0 1 connected 4096-8191 8192-12287"))

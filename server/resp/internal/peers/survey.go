@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op/clusterop"
-	"github.com/ringraft/ringraft/placement/roster"
 )
 
 const (
@@ -71,19 +70,6 @@ func (s *Survey) Statuses(ctx context.Context, maxAge time.Duration, groups []ui
 		statuses = append(statuses, s.recentStatus(request.node))
 	}
 	return statuses
-}
-
-// Roster makes a view from the statuses, for a node that has no roster.
-func (s *Survey) Roster(ctx context.Context, groups []uint64) *roster.View {
-	v := &roster.View{Members: map[string]roster.Member{}, Leaders: map[uint64]roster.Leader{}}
-	statuses := s.Statuses(ctx, StatusLife, groups)
-	for _, status := range statuses {
-		v.Members[status.Node] = roster.Member{Redis: status.Redis, Ready: true}
-	}
-	for group, first := range FirstReplicas(statuses) {
-		v.Leaders[group] = roster.Leader{Node: first.Node, Term: first.Term, Former: !first.Leads()}
-	}
-	return v
 }
 
 func (s *Survey) requestAll(maxAge time.Duration) (requests []*statusRequest) {

@@ -25,9 +25,10 @@ import (
 	"github.com/ringraft/ringraft/transport/readbatch"
 )
 
-// Node is what pipelines need from their node. resp.Node documents the methods.
+// Node is what pipelines need from their node.
 type Node interface {
 	op.Looker
+	// Refresh makes sure that the next LookUp can answer asked at level Linearizable. It returns false if that is not possible here.
 	Refresh(ctx context.Context, asked []op.Lookup) bool
 	Now() int64
 }

@@ -45,8 +45,10 @@ const (
 // Consumers returns the kind of a consumer group's members.
 func Consumers(group []byte) Kind { return "group " + Kind(group) }
 
-// Node is what the queues need from their node. resp.Node documents the methods.
+// Node is what the queues need from their node.
 type Node interface {
+	// Expect calls wake whenever the node has heard of a command that may add something at key, until cancel is called. The command may
+	// not be committed yet.
 	Expect(key []byte, wake func()) (cancel func())
 }
 
