@@ -1,7 +1,6 @@
 package server
 
 import (
-	"fmt"
 	"net"
 
 	"github.com/ringraft/ringraft/placement/portrange"
@@ -31,25 +30,6 @@ func (c *Config) splitClusterRange() error {
 	c.moreClusterPorts = append(c.moreClusterPorts, listened[1:]...)
 	c.AdvertiseRedisCluster = advertised[0]
 	return nil
-}
-
-// moreClusterFront returns the key in Node.listeners for one of Config.moreClusterPorts.
-func moreClusterFront(i int) string { return fmt.Sprint("RedisCluster+", i+1) }
-
-func (n *Node) moreClusterListeners() *[]net.Listener {
-	var listeners []net.Listener
-	for i := range n.cfg.moreClusterPorts {
-		listeners = append(listeners, n.listeners[moreClusterFront(i)])
-	}
-	return &listeners
-}
-
-// releaseClusterListeners leaves it to the front to close them.
-func (n *Node) releaseClusterListeners() {
-	delete(n.listeners, "RedisCluster")
-	for i := range n.cfg.moreClusterPorts {
-		delete(n.listeners, moreClusterFront(i))
-	}
 }
 
 func (n *Node) newPortAssigner() *portrange.Assigner {

@@ -47,7 +47,7 @@ func (n *Node) openFronts() error {
 				Listener: l, Cluster: n.caller, Node: node, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Version: Version(), Read: n.cfg.RedisRead,
 				Settings: settings, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
 				Observer: n.observer(), Stopper: stopper{n}, RedisServer: n.plannedFront(), Polled: func() { n.polled.Store(true) },
-				ClusterListener: n.listeners["RedisCluster"], MoreClusterListeners: n.moreClusterListeners(),
+				ClusterListeners: n.clusterListeners,
 			})
 			n.redis = redis
 			return redis, err
@@ -78,7 +78,7 @@ func (n *Node) openFronts() error {
 		}
 		delete(n.listeners, f.field) // the front closes it
 		if hasClusterPort {
-			n.releaseClusterListeners()
+			n.clusterListeners = nil
 		}
 		if c, serves := opened.(counted); serves {
 			n.counted[strings.ToLower(f.field)] = c

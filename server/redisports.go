@@ -13,7 +13,7 @@ import (
 
 // redisPort is a TCP address of one of these fronts.
 type redisPort struct {
-	front   string  // the key in Node.listeners
+	front   string  // the key in Node.listeners, or "RedisCluster" for Node.clusterListeners
 	field   string  // of Config
 	address *string // in that field
 	tls     bool
@@ -36,7 +36,7 @@ func (c *Config) redisPorts() (ports []redisPort) {
 		ports = append(ports, redisPort{front: "RedisCluster", field: "RedisCluster", address: &c.RedisCluster, tls: secured})
 	}
 	for i := range c.moreClusterPorts {
-		ports = append(ports, redisPort{front: moreClusterFront(i), field: "RedisCluster", address: &c.moreClusterPorts[i], tls: secured})
+		ports = append(ports, redisPort{front: "RedisCluster", field: "RedisCluster", address: &c.moreClusterPorts[i], tls: secured})
 	}
 	if c.Sentinel != "" {
 		ports = append(ports, redisPort{front: "Sentinel", field: "Sentinel", address: &c.Sentinel, tls: secured})
@@ -115,6 +115,10 @@ func (n *Node) listenRedis() error {
 }
 
 func (n *Node) addListener(front string, l net.Listener) {
+	if front == "RedisCluster" {
+		n.clusterListeners = append(n.clusterListeners, l)
+		return
+	}
 	if earlier := n.listeners[front]; earlier != nil {
 		l = stream.JoinListeners(earlier, l)
 	}

@@ -15,7 +15,7 @@ func TestAGroupHaltsForWritesThatArriveBeforeItsError(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newLoopRig(t, ServerConfig{ClusterListener: listener})
+	r := newLoopRig(t, ServerConfig{ClusterListeners: []net.Listener{listener}})
 	r.node.bend = func(req op.Request, _ op.Result) *op.Error {
 		if req.Op.Code() == op.CodeSet {
 			return op.Unavailable("an outage")

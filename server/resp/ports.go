@@ -62,22 +62,12 @@ func (s *Server) connectPorts(defaults session.Defaults) {
 	s.plain.keyEvents = keyevents.ForPlainPort(s.ctx, events)
 	defaults.ClusterPort = true
 	defaults.OrderByKey = true
-	for index, listener := range s.cfg.clusterListeners() {
+	for index, listener := range s.cfg.ClusterListeners {
 		defaults.PortIndex = index
 		p := newPort(s, listener, defaults)
 		p.keyEvents = keyevents.ForClusterPort(s.ctx, events, keyevents.Member{Port: p.name(), View: p.view, Proposed: s.cfg.Node.Proposed})
 		s.cluster = append(s.cluster, p)
 	}
-}
-
-func (cfg *ServerConfig) clusterListeners() []net.Listener {
-	switch {
-	case cfg.ClusterListener == nil:
-		return nil
-	case cfg.MoreClusterListeners == nil:
-		return []net.Listener{cfg.ClusterListener}
-	}
-	return append([]net.Listener{cfg.ClusterListener}, *cfg.MoreClusterListeners...)
 }
 
 func (s *Server) openPorts() ports {

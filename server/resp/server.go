@@ -68,10 +68,9 @@ type ServerConfig struct {
 	// readlevel.Parse reads. "" means fresh.
 	Read string
 
-	// ClusterListener is a port with the contract of Redis Cluster. Node must then be a shard.Node. The server closes it.
-	ClusterListener net.Listener
-	// MoreClusterListeners are the further ports of a range, see shard.Config.ClusterPorts. The server closes them.
-	MoreClusterListeners *[]net.Listener
+	// ClusterListeners are ports with the contract of Redis Cluster: none, one, or a range, see shard.Config.ClusterPorts. The server
+	// closes them.
+	ClusterListeners []net.Listener
 
 	// Standalone makes the server appear at Listener as one Redis, and not as a node of a Redis Cluster.
 	Standalone bool
@@ -112,7 +111,7 @@ type ServerConfig struct {
 
 // withDefaults returns the configuration with defaults for its zero fields, or an error.
 func (cfg ServerConfig) withDefaults() (ServerConfig, error) {
-	listens := cfg.Listener != nil || cfg.ClusterListener != nil
+	listens := cfg.Listener != nil || len(cfg.ClusterListeners) > 0
 	if !listens || cfg.Cluster == nil || cfg.Node == nil || cfg.Replicas == nil {
 		return cfg, errors.New("resp server: Listener, Cluster, Node and Replicas must be set")
 	}

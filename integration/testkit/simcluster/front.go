@@ -49,14 +49,14 @@ func (c *Cluster) ServeRedis(id string) *Front {
 	l := newSimFront()
 	l.ClusterPorts = []*Front{newSimFront()}
 	s.Node.Front().Roster().Refresh()
-	var more []net.Listener
+	listeners := []net.Listener{l.ClusterPorts[0]}
 	for range len(s.Node.Front().Roster().View().Members[id].Ports) - 1 {
 		port := newSimFront()
 		l.ClusterPorts = append(l.ClusterPorts, port)
-		more = append(more, port)
+		listeners = append(listeners, port)
 	}
 	cfg := resp.ServerConfig{
-		Listener: l, ClusterListener: l.ClusterPorts[0], MoreClusterListeners: &more,
+		Listener: l, ClusterListeners: listeners,
 		Cluster: s.Caller, Node: s.Node.Front(), Replicas: s.Node.Replicas(), Logger: slog.New(slog.DiscardHandler),
 	}
 	if c.TuneFront != nil {
