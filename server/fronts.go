@@ -4,15 +4,12 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strings"
 
 	"github.com/ringraft/ringraft/internal/net/stream"
-	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server/internal/admin"
 	"github.com/ringraft/ringraft/server/internal/httpapi"
 	"github.com/ringraft/ringraft/server/internal/web"
 	"github.com/ringraft/ringraft/server/resp"
-	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport"
 )
 
@@ -39,7 +36,9 @@ func (n *Node) openFronts() error {
 		open  func(net.Listener) (front, error)
 	}{
 		{"Native", func(l net.Listener) (front, error) {
-			return transport.NewServer(transport.ServerConfig{Listener: l, Handler: n.shard.Front(), Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held})
+			native, err := transport.NewServer(transport.ServerConfig{Listener: l, Handler: n.shard.Front(), Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held})
+			n.counted["native"] = native
+			return native, err
 		}},
 		{"Redis", func(l net.Listener) (front, error) {
 			node, settings := n.redisParts()
@@ -50,13 +49,16 @@ func (n *Node) openFronts() error {
 				ClusterListeners: n.clusterListeners,
 			})
 			n.redis = redis
+			n.counted["redis"] = redis
 			return redis, err
 		}},
 		{"Sentinel", func(l net.Listener) (front, error) { return n.openSentinel(l), nil }},
 		{"HTTP", func(l net.Listener) (front, error) {
-			return httpapi.NewServer(httpapi.Config{
+			api, err := httpapi.NewServer(httpapi.Config{
 				Listener: l, Cluster: n.caller, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.Shutdown().MayStop, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Origins: n.cfg.HTTPOrigins, Hosts: n.cfg.knownHosts(),
 			})
+			n.counted["http"] = api
+			return api, err
 		}},
 		{"Admin", func(l net.Listener) (front, error) {
 			dashboard := web.New(web.Config{Cluster: n.caller, State: n.dashboard, History: func(after int64) any { return n.load.After(after) }})
@@ -79,9 +81,6 @@ func (n *Node) openFronts() error {
 		delete(n.listeners, f.field) // the front closes it
 		if hasClusterPort {
 			n.clusterListeners = nil
-		}
-		if c, serves := opened.(counted); serves {
-			n.counted[strings.ToLower(f.field)] = c
 		}
 		if n.gate != nil {
 			opened = gatedFront{front: opened, gate: n.gate, answersLoading: f.field == "Redis"}
@@ -113,5 +112,3 @@ func (fs fronts) end(end func(front) error) error {
 	}
 	return errors.Join(errs...)
 }
-
-var _ op.Looker = (*shard.Front)(nil)

@@ -25,7 +25,7 @@ func BenchmarkScripts(b *testing.B) {
 			p := NewPool()
 			b.ReportAllocs()
 			for b.Loop() {
-				answer, err := p.Run(b.Context(), s, Invocation{}, constant("$5\r\ntoken\r\n"))
+				answer, err := p.Run(b.Context(), s, Invocation{}, constant{reply: "$5\r\ntoken\r\n"})
 				if _, failed := answer.(Failure); failed || err != nil {
 					b.Fatal(answer, err)
 				}

@@ -13,16 +13,6 @@ const (
 // mostRaises is how many times the usual steps all elements together add. So a loop that reads one list for ever ends too.
 const mostRaises = 100
 
-// listHost is a Host whose replies can end with a list of any length.
-type listHost interface {
-	// Missing returns how many bytes of elements the last reply lacks.
-	Missing() int
-	// NextPart returns some of them, as whole elements.
-	NextPart() ([]byte, error)
-	// Lend reports whether the host counts so many more bytes of the script's memory.
-	Lend(bytes int) bool
-}
-
 // beginList comes before the conversion of n elements. rest is the reply behind their head. It reports whether they come in parts.
 func (s *sandbox) beginList(n int, rest []byte) (inParts bool) {
 	steps := min(n*stepsPerElement, mostRaises*int(s.supervisor.pool.steps)-s.raisedSteps)
@@ -32,14 +22,14 @@ func (s *sandbox) beginList(n int, rest []byte) (inParts bool) {
 	if n == 0 || len(rest) > 0 {
 		return false
 	}
-	missing := s.host.(listHost).Missing()
+	missing := s.host.Missing()
 	s.memoryCredit += 2 * missing
 	s.state.Expect(lua.ListSize(n) + missing) // in one step, because a script without a lock runs again after each wait for memory
 	return true
 }
 
 func (s *sandbox) nextPart() []byte {
-	part, err := s.host.(listHost).NextPart()
+	part, err := s.host.NextPart()
 	if err != nil {
 		s.state.Abort(err)
 	}
@@ -48,13 +38,12 @@ func (s *sandbox) nextPart() []byte {
 
 // Borrow returns by how many bytes the limit of the run rises: at least the lacking ones, or 0.
 func (s *sandbox) Borrow(lacking int) int {
-	host, lends := s.host.(listHost)
-	if !lends || lacking > s.memoryCredit {
+	if lacking > s.memoryCredit {
 		return 0
 	}
 	step := int(s.supervisor.pool.memory+s.supervisor.adopted) / 8
 	bytes := min(lacking+step, s.memoryCredit)
-	lent := host.Lend(s.loanCost(bytes))
+	lent := s.host.Lend(s.loanCost(bytes))
 	if !lent {
 		return 0
 	}

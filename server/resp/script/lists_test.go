@@ -9,6 +9,7 @@ import (
 
 // lender answers each command with a stream's entries, and compares its loans with the heap.
 type lender struct {
+	plainHost
 	entries    int
 	heapBefore int64
 	lent       int64
@@ -22,9 +23,6 @@ func (l *lender) Call([][]byte, int) ([]byte, error) {
 	runtime.KeepAlive(reply)
 	return reply, nil
 }
-
-func (l *lender) Missing() int              { return 0 }
-func (l *lender) NextPart() ([]byte, error) { return nil, nil }
 
 func (l *lender) Lend(bytes int) bool {
 	l.lent += int64(bytes)

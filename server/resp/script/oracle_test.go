@@ -30,7 +30,7 @@ func (r realRedis) eval(t *testing.T, text string) string {
 }
 
 // echoOnly takes every command for ECHO.
-type echoOnly struct{}
+type echoOnly struct{ plainHost }
 
 func (echoOnly) Call(args [][]byte, _ int) ([]byte, error) {
 	return fmt.Appendf(nil, "$%d\r\n%s\r\n", len(args[1]), args[1]), nil

@@ -21,18 +21,17 @@ type Host interface {
 	// Call returns the answer to a command, in version 2 or 3 of the Redis protocol. An error ends
 	// the run.
 	Call(args [][]byte, proto int) (answer []byte, err error)
-}
-
-// guardedHost is a Host whose user may not use all commands.
-type guardedHost interface {
 	// Permits reports whether the user may use a command. It fails if the command is not valid.
 	Permits(args [][]byte) (bool, error)
-}
-
-// adoptingHost is a Host that has memory for long strings, beyond that of the pool.
-type adoptingHost interface {
 	// Adopt reports whether the host counts a string of so many bytes that passes between it and the script.
 	Adopt(length int) bool
+
+	// Missing returns how many bytes of elements the last reply lacks. A reply can end with a list of any length, see lists.go.
+	Missing() int
+	// NextPart returns some of them, as whole elements.
+	NextPart() ([]byte, error)
+	// Lend reports whether the host counts so many more bytes of the script's memory.
+	Lend(bytes int) bool
 }
 
 // Invocation has the keys and arguments of a run.

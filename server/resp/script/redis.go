@@ -132,10 +132,10 @@ func appendArgument(b []byte, v lua.Value) []byte {
 // checkCommand is redis.acl_check_cmd.
 func (s *sandbox) checkCommand(c lua.Call) int {
 	args, err := s.commandArgs(c)
-	permitted := true
-	if host, guarded := s.host.(guardedHost); guarded && err == nil {
-		permitted, err = host.Permits(args)
+	if err != nil {
+		raiseFailure(c, err.Error())
 	}
+	permitted, err := s.host.Permits(args)
 	if err != nil {
 		raiseFailure(c, err.Error())
 	}

@@ -17,7 +17,10 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // echo answers the words of a command, or fails if the first is "fail", or ends the run
 // if it is "end".
-type echo struct{ calls int }
+type echo struct {
+	plainHost
+	calls int
+}
 
 var errEnded = errors.New("the host is gone")
 
@@ -161,13 +164,13 @@ func shareMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first := make(begins)
+	first := begins{turns: make(chan struct{})}
 	done := make(chan error)
 	go func() {
 		_, err := p.Run(t.Context(), hold, Invocation{}, first)
 		done <- err
 	}()
-	<-first
+	<-first.turns
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if _, err := p.Run(ctx, hold, Invocation{}, first); !errors.Is(err, ErrBusy) {
@@ -181,7 +184,7 @@ func shareMemory(t *testing.T) {
 	if _, err := run(t, p, `return 1`, Invocation{}); err != nil {
 		t.Errorf("a small script meanwhile: %v", err)
 	}
-	first <- struct{}{}
+	first.turns <- struct{}{}
 	if err := errors.Join(<-done, <-done); err != nil {
 		t.Errorf("the first script, and one that has waited for it: %v", err)
 	}
@@ -203,14 +206,14 @@ func TestScriptsTakeTurns(t *testing.T) {
 	defer cancel()
 	var wg sync.WaitGroup
 	for range 3 {
-		begun := make(begins)
+		begun := begins{turns: make(chan struct{})}
 		wg.Go(func() {
 			if _, err := p.Run(ctx, endless, Invocation{}, begun); !errors.Is(err, context.Canceled) {
 				t.Errorf("the endless one: %v", err)
 			}
 		})
-		<-begun
-		begun <- struct{}{}
+		<-begun.turns
+		begun.turns <- struct{}{}
 	}
 	for range 10 {
 		if answer, err := run(t, p, `return redis.call("x")`, Invocation{}); err != nil {
@@ -249,11 +252,14 @@ func TestMeterEndsAScript(t *testing.T) {
 }
 
 // begins tells of a command, and answers once it is told to.
-type begins chan struct{}
+type begins struct {
+	plainHost
+	turns chan struct{}
+}
 
 func (b begins) Call([][]byte, int) ([]byte, error) {
-	b <- struct{}{}
-	<-b
+	b.turns <- struct{}{}
+	<-b.turns
 	return []byte("_\r\n"), nil
 }
 
@@ -266,15 +272,18 @@ func BenchmarkLock(b *testing.B) {
 	p, in := NewPool(), Invocation{Keys: [][]byte{[]byte("lock")}, Args: [][]byte{[]byte("token")}}
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := p.Run(b.Context(), s, in, constant("$5\r\ntoken\r\n")); err != nil {
+		if _, err := p.Run(b.Context(), s, in, constant{reply: "$5\r\ntoken\r\n"}); err != nil {
 			b.Fatal(err)
 		}
 	}
 }
 
-type constant string
+type constant struct {
+	plainHost
+	reply string
+}
 
-func (c constant) Call([][]byte, int) ([]byte, error) { return []byte(c), nil }
+func (c constant) Call([][]byte, int) ([]byte, error) { return []byte(c.reply), nil }
 
 // TestLongInstructionsCountManySteps, so that the run looks at its deadline after each of them.
 func TestLongInstructionsCountManySteps(t *testing.T) {
@@ -300,3 +309,12 @@ func TestEscapedTextsTakeTheirOwnMemory(t *testing.T) {
 		t.Errorf("%v, %v; want 20001 items", got, err)
 	}
 }
+
+// plainHost permits all commands, has no long lists, and counts no memory.
+type plainHost struct{}
+
+func (plainHost) Permits([][]byte) (bool, error) { return true, nil }
+func (plainHost) Adopt(int) bool                 { return false }
+func (plainHost) Missing() int                   { return 0 }
+func (plainHost) NextPart() ([]byte, error)      { return nil, nil }
+func (plainHost) Lend(int) bool                  { return false }
