@@ -8,7 +8,6 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/sys/hidden"
-	"github.com/ringraft/ringraft/server/redisconf"
 	"github.com/ringraft/ringraft/server/resp"
 	"github.com/ringraft/ringraft/server/startup"
 	"github.com/ringraft/ringraft/shard"
@@ -81,16 +80,20 @@ func (n *Node) openPrivateFronts(node *startup.Node) (fronts, error) {
 	return fronts{native, redis}, nil
 }
 
+// plannedFront returns nil without a plan.
 func (n *Node) plannedFront() *startup.Front {
 	if n.cfg.plan == nil {
-		return &startup.Front{Directives: redisconf.NewRuntime(nil, nil)}
+		return nil
 	}
 	return &n.cfg.plan.Front
 }
 
 // saveAtStop writes the dump if that is wanted, and the node has served. No front may be open any more.
 func (n *Node) saveAtStop() error {
-	dump := n.plannedFront().Dump
+	if n.cfg.plan == nil {
+		return nil
+	}
+	dump := n.cfg.plan.Front.Dump
 	failed := !errors.Is(context.Cause(n.ctx), errClosed)
 	if dump == nil || failed || !n.gate.isOpen.Load() || !dump.AtStop(len(n.shard.Map().Nodes)) {
 		return nil

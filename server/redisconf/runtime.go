@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 )
 
-// Runtime is the startup.Directives of a node: it lets CONFIG SET take what the start takes. Any goroutine may use it.
+// Runtime has the directives of a running node: it lets CONFIG SET take what the start takes. Any goroutine may use it.
 type Runtime struct {
 	// OnPersistence is called before a change that asks for persistence. Its error refuses that. It may be nil.
 	OnPersistence func() error

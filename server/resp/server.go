@@ -22,6 +22,7 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 	"github.com/ringraft/ringraft/placement/roster"
+	"github.com/ringraft/ringraft/server/redisconf"
 	"github.com/ringraft/ringraft/server/resp/internal/admin"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/delivery"
@@ -87,7 +88,7 @@ type ServerConfig struct {
 	// Stopper begins to stop the node, for SHUTDOWN. It must not block. With nil, SHUTDOWN fails.
 	Stopper interface{ Stop() }
 
-	// RedisServer has what only a node in place of redis-server has. Other programs leave it out.
+	// RedisServer has what only a node in place of redis-server has. It may be nil.
 	RedisServer *startup.Front
 
 	// Places limits the connections of all the node's servers for clients together. More are refused
@@ -126,7 +127,7 @@ func (cfg ServerConfig) withDefaults() (ServerConfig, error) {
 		cfg.Settings = unsavedSettings{}
 	}
 	if cfg.RedisServer == nil {
-		cfg.RedisServer = &startup.Front{Directives: startup.NoDirectives{}}
+		cfg.RedisServer = &startup.Front{Directives: redisconf.NewRuntime(nil, nil)}
 	}
 	if cfg.Users == nil {
 		cfg.Users = access.Open()

@@ -50,7 +50,7 @@ func TestServerCommandsAnswer(t *testing.T) {
 		{"ACL DELUSER default", "cannot be removed"},
 		{"CONFIG GET MAX-b*", "[max-bytes 256MiB]"},
 		{"CONFIG GET appendonly databases", "[appendonly yes databases 16]"},
-		{"CONFIG SET appendonly no", "-ERR Unknown option or number of arguments for CONFIG SET - 'appendonly'"},
+		{"CONFIG SET nothing no", "-ERR Unknown option or number of arguments for CONFIG SET - 'nothing'"},
 		{"INFO", "tcp_port:" + port},
 		{"INFO server", "ringraft_node:n1"},
 		{"INFO memory", "maxmemory_policy:volatile-allstrings-lru"},

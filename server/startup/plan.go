@@ -15,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/replaced"
+	"github.com/ringraft/ringraft/server/redisconf"
 )
 
 // ErrUsersPending makes the Redis front answer every command with LOADING: the node's users may not be those of its configuration yet.
@@ -41,32 +42,12 @@ type Front struct {
 	Dump    Dump
 	ACLFile ACLFile // nil without the directive aclfile
 	// Renamed has the new names of commands, or "" for those that clients cannot use. All are in lower case.
-	Renamed    map[string]string
-	Directives Directives
+	Renamed map[string]string
+	// Directives are those of redis.conf that are no settings of the cluster or the node.
+	Directives *redisconf.Runtime
 	// AllChannels is acl-pubsub-default allchannels.
 	AllChannels bool
 }
-
-// Directives are those of redis.conf that are no settings of the cluster or the node. redisconf.Runtime documents the methods.
-type Directives interface {
-	Check(name, value string) (known bool, err error)
-	Set(name, value string) (needless bool)
-	Values() map[string]string
-	Kept() map[string]string
-	Unsaved() []string
-	// MinReplicas is how many other nodes must be reachable for a write.
-	MinReplicas() int
-}
-
-// NoDirectives knows none.
-type NoDirectives struct{}
-
-func (NoDirectives) Check(_, _ string) (bool, error) { return false, nil }
-func (NoDirectives) Set(_, _ string) bool            { return true }
-func (NoDirectives) Values() map[string]string       { return nil }
-func (NoDirectives) Kept() map[string]string         { return nil }
-func (NoDirectives) Unsaved() []string               { return nil }
-func (NoDirectives) MinReplicas() int                { return 0 }
 
 // Dump is the file that SAVE writes. Any goroutine may use it.
 type Dump interface {

@@ -21,6 +21,7 @@ import (
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/server/redisconf"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/keyspace"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
@@ -73,7 +74,7 @@ type Config struct {
 	Dump        startup.Dump
 	ACLFile     startup.ACLFile
 	AllChannels bool // new users get them
-	Directives  startup.Directives
+	Directives  *redisconf.Runtime
 	Logger      *slog.Logger
 	Background  func(work func(context.Context)) // runs work until the server stops
 }

@@ -33,12 +33,6 @@ func ConfigCommands() []Subcommand {
 	}
 }
 
-// confirmSaved is ACL SAVE. Each change was on disk before its own reply, and no restart undoes it.
-func confirmSaved(_ *Client, _ command.Request, r *wire.Reply) error {
-	r.OK()
-	return nil
-}
-
 // settings are the settings in CONFIG GET: some of Redis that clients ask for, those of this node,
 // and those of the cluster.
 func (c *Client) settings() map[string]string {
@@ -89,7 +83,7 @@ func (s *Server) clusterSettings() map[string]string {
 	return all
 }
 
-// SettingStore is resp.SettingStore.
+// SettingStore keeps the settings of one node between its starts. Any goroutine may use it.
 type SettingStore interface {
 	Load(name string) (value int64, saved bool)
 	Save(name string, value int64) error
