@@ -37,20 +37,13 @@ type announcement struct {
 	Complete     bool         `codec:"complete,omitempty"`   // there are no other topics
 	Overflow     bool         `codec:"overflow,omitempty"`   // the topics do not fit into the room
 	Unfiltered   bool         `codec:"unfiltered,omitempty"` // subscribers do not wait for the receiver, so it must send all messages
-	WantsReceipt bool         `codec:"receipt,omitempty"`
+	WantsReceipt bool         `codec:"receipt,omitempty"`    // always true. Without it, release 1.5.0 sends none
 }
 
 // receipt answers an announcement.
 type receipt struct {
 	Outdated      bool          `codec:"outdated"` // the registration
 	SinceFiltered time.Duration `codec:"filtered"` // since the directory last kept a message from the announcing node
-}
-
-func decodeReceipt(answer []byte) (r receipt) {
-	if err := op.DecodeDetail(answer, &r); err != nil { // the node may have filtered just now
-		return receipt{Outdated: len(answer) > 0}
-	}
-	return r
 }
 
 type topicCount struct {
@@ -236,8 +229,12 @@ func (h *Broker) runAnnouncer(ctx context.Context, a *announcer) {
 			return
 		}
 		answer, err := h.peers.Tell(ctx, a.node, append([]byte{announcementMark}, op.EncodeDetail(news)...))
+		var r receipt
 		if err == nil {
-			h.noteArrival(a, decodeReceipt(answer))
+			err = op.DecodeDetail(answer, &r)
+		}
+		if err == nil {
+			h.noteArrival(a, r)
 			continue
 		}
 		failures := h.noteFailure(a)

@@ -84,13 +84,7 @@ func (h *Broker) handleAnnouncement(from string, message []byte) (answer []byte,
 	}
 	d := &h.linkTo(from).directory
 	current := d.update(news)
-	if news.WantsReceipt {
-		return op.EncodeDetail(receipt{Outdated: !current, SinceFiltered: d.sinceFiltered()}), nil
-	}
-	if !current {
-		return []byte("outdated"), nil
-	}
-	return nil, nil
+	return op.EncodeDetail(receipt{Outdated: !current, SinceFiltered: d.sinceFiltered()}), nil
 }
 
 // update returns false if the announcement is not for the current registration.

@@ -88,9 +88,7 @@ func checkEvalEvictsNoLoadedScript(t *testing.T) {
 		}
 	}
 	evaluate("return")
-	for marked, want := range map[bool]string{false: "return", true: "\x00return"} {
-		if got := s.wantedText(message{Wanted: script.SHA("return"), Marked: marked}); string(got) != want {
-			t.Errorf("another node gets %q, want %q", got, want)
-		}
+	if got, want := s.wantedText(message{Wanted: script.SHA("return"), Marked: true}), "\x00return"; string(got) != want {
+		t.Errorf("another node gets %q, want %q", got, want)
 	}
 }

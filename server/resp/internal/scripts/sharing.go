@@ -34,7 +34,7 @@ type message struct {
 	Loaded string   `codec:"loaded,omitempty"` // the text of a script
 	More   []string `codec:"more,omitempty"`   // further ones
 	Wanted string   `codec:"wanted,omitempty"` // the SHA-1 of one. The answer is its text, or nothing
-	Marked bool     `codec:"marked,omitempty"` // that answer may begin with evaluatedMark
+	Marked bool     `codec:"marked,omitempty"` // always set with Wanted. Without it, release 1.5.0 sends no evaluatedMark
 	Flush  bool     `codec:"flush,omitempty"`
 }
 
@@ -131,7 +131,7 @@ func (s *Cache) wantedText(m message) []byte {
 	switch {
 	case known == nil:
 		return nil
-	case m.Marked && !s.isLoaded(known):
+	case !s.isLoaded(known):
 		return append([]byte{evaluatedMark}, known.Text...)
 	}
 	return []byte(known.Text)
