@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"time"
@@ -14,19 +15,18 @@ const (
 
 // readiness answers /readyz. With the parameter stop, it answers whether the node may stop.
 func readiness(cfg Config) http.HandlerFunc {
-	wait := make(places, maxStopWaits).limit(awaitStop(cfg))
+	wait := make(places, maxStopWaits).limit(awaitStop(cfg.MayStopAsTold))
 	return func(out http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
 		switch mode := query.Get("stop"); {
 		case !query.Has("stop"):
 			err := cfg.Ready()
-			if answer(out, err); err == nil && cfg.Shortage != nil {
+			answer(out, err)
+			if err == nil {
 				if why := cfg.Shortage(); why != "" {
 					fmt.Fprintln(out, "warning:", why)
 				}
 			}
-		case cfg.MayStop == nil:
-			http.NotFound(out, r)
 		case mode == "":
 			answer(out, cfg.MayStop(r.Context()))
 		case mode == "wait":
@@ -38,18 +38,15 @@ func readiness(cfg Config) http.HandlerFunc {
 }
 
 // awaitStop answers as soon as the node may stop.
-func awaitStop(cfg Config) http.HandlerFunc {
-	if cfg.MayStopAsTold != nil {
-		cfg.MayStop = cfg.MayStopAsTold
-	}
+func awaitStop(mayStop func(context.Context) error) http.HandlerFunc {
 	return func(out http.ResponseWriter, r *http.Request) {
 		ctx, end := r.Context(), time.Now().Add(stopPatience)
 		_ = http.NewResponseController(out).SetWriteDeadline(end.Add(answerTimeout)) // an error shows at the write
-		err := cfg.MayStop(ctx)
+		err := mayStop(ctx)
 		for err != nil && ctx.Err() == nil && time.Now().Before(end) {
 			select {
 			case <-time.After(stopPause):
-				err = cfg.MayStop(ctx)
+				err = mayStop(ctx)
 			case <-ctx.Done():
 			}
 		}

@@ -14,15 +14,16 @@ import (
 func TestReadinessTellsWhetherTheNodeMayStop(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var back time.Time // when the other node is
+		mayStop := func(context.Context) error {
+			if time.Now().Before(back) {
+				return errors.New("n1 must not stop")
+			}
+			return nil
+		}
 		serve := readiness(Config{
 			Ready:    func() error { return nil },
 			Shortage: func() string { return "n2 does not answer" },
-			MayStop: func(context.Context) error {
-				if time.Now().Before(back) {
-					return errors.New("n1 must not stop")
-				}
-				return nil
-			},
+			MayStop:  mayStop, MayStopAsTold: mayStop,
 		})
 		for _, test := range []struct {
 			query  string

@@ -38,7 +38,7 @@ const (
 	idleTimeout   = 2 * time.Minute  // without a request
 )
 
-// Config configures a server, see [NewServer]. All fields but Shortage, MayStop and Hosts are required.
+// Config configures a server, see [NewServer]. All fields but Hosts are required.
 type Config struct {
 	Listener net.Listener // the server closes it
 	// Ready returns nil if the node takes requests for all groups. Otherwise its error gives the
@@ -54,7 +54,7 @@ type Config struct {
 	Users *access.Directory
 	// Requests are the node's notes about requests, for administrators: they have keys and values.
 	Requests *reqlog.Log
-	// MayStopAsTold takes the place of MayStop for a request that waits. It may be nil.
+	// MayStopAsTold takes the place of MayStop for a request that waits.
 	MayStopAsTold func(context.Context) error
 	// HotKeys returns a document of the keys that clients read and write most, for administrators.
 	HotKeys func(context.Context) (any, error)

@@ -47,7 +47,8 @@ func start(t *testing.T) *running {
 	metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "answer"}, func() float64 { return 42 }))
 	r.Server = NewServer(Config{
 		Listener: l, Users: r.users, Dashboard: http.HandlerFunc(dashboard), Metrics: metrics, Logger: slog.New(slog.DiscardHandler), Hosts: []string{"n1.internal"}, Requests: requests,
-		HotKeys: func(context.Context) (any, error) { return map[string][]string{"keys": {"k"}}, nil },
+		Shortage: func() string { return "" },
+		HotKeys:  func(context.Context) (any, error) { return map[string][]string{"keys": {"k"}}, nil },
 		Ready: func() error {
 			if r.waits.Load() {
 				return errors.New("n1 waits for n2")

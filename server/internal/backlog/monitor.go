@@ -26,7 +26,7 @@ type Replicas interface {
 type Config struct {
 	Replicas Replicas
 	Map      func() placement.Map
-	Clock    func() int64 // ms since the Unix epoch; nil is the system's clock
+	Clock    func() int64 // ms since the Unix epoch
 }
 
 // Monitor surveys groups in the background, but only when somebody asks for reports. Any number of goroutines may use it at once.
@@ -49,9 +49,6 @@ type measured struct {
 
 // NewMonitor returns a monitor. Close it after use.
 func NewMonitor(cfg Config) *Monitor {
-	if cfg.Clock == nil {
-		cfg.Clock = func() int64 { return time.Now().UnixMilli() }
-	}
 	m := &Monitor{cfg: cfg}
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	return m

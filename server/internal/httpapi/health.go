@@ -1,8 +1,6 @@
 package httpapi
 
-import (
-	"net/http"
-)
+import "net/http"
 
 // stateDocument is the answer of a healthy node. Probes only need the status code.
 type stateDocument struct {
@@ -26,17 +24,13 @@ func (c *call) ready() (answer, *problem) {
 		err = cfg.Ready()
 	case c.query.Get("stop") != "":
 		return answer{}, badRequest("stop", "takes no value here; /readyz of the admin port can wait")
-	case cfg.MayStop == nil:
-		return answer{}, badRequest("stop", "is not answered by this server")
 	default:
 		err = cfg.MayStop(c.request.Context())
 	}
 	if err != nil {
 		return answer{}, notReady(err)
 	}
-	if cfg.Shortage != nil {
-		state.Warning = cfg.Shortage()
-	}
+	state.Warning = cfg.Shortage()
 	c.out.Header().Set("Cache-Control", "no-store")
 	return jsonAnswer(http.StatusOK, state), nil
 }

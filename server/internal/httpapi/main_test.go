@@ -3,6 +3,8 @@ package httpapi
 import (
 	"bufio"
 	"bytes"
+	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -16,6 +18,9 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/ringraft/ringraft/internal/auth/access"
+	"github.com/ringraft/ringraft/internal/net/reqlog"
+	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -51,7 +56,7 @@ func serveFront(t *testing.T, node *testNode, cfg Config) *front {
 	if cfg.Ready == nil {
 		cfg.Ready = node.Shard.Ready
 	}
-	server, err := NewServer(cfg)
+	server, err := NewServer(completed(cfg))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,4 +200,14 @@ func (f *front) value(key string) (value string, found bool) {
 		f.t.Fatal(res.Err)
 	}
 	return string(res.Value), res.Found
+}
+
+// completed adds the parts of a node that a test has left out.
+func completed(cfg Config) Config {
+	cfg.Places = cmp.Or(cfg.Places, stream.NewPlaces(4096, cfg.Logger))
+	cfg.Users = cmp.Or(cfg.Users, access.Open())
+	cfg.Requests = reqlog.New()
+	cfg.Shortage = func() string { return "" }
+	cfg.MayStop = func(context.Context) error { return nil }
+	return cfg
 }

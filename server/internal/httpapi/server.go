@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -23,7 +22,7 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// Config configures a [Server]. Only Listener, Cluster and Ready are required.
+// Config configures a [Server]. A field is required unless its comment gives a default. Origins and Hosts may be empty.
 type Config struct {
 	Listener net.Listener   // the server closes it
 	Cluster  *caller.Caller // from within a node
@@ -34,13 +33,13 @@ type Config struct {
 	Shortage func() string
 	// MayStop returns nil if the cluster can do without this node now.
 	MayStop func(context.Context) error
-	Logger  *slog.Logger // nil: slog.Default
+	Logger  *slog.Logger
 	// Memory limits the memory of all clients of the node together. nil is no limit.
 	Memory *budget.Budget
 	// Held refuses keys that only a stalled move from Redis keeps alive. It may be nil.
 	Held *helddeadline.Guard
 
-	// Requests gets what is notable about requests. nil is a log of this server alone.
+	// Requests gets what is notable about requests.
 	Requests *reqlog.Log
 	// Origins are the origins of web pages that may use the server, for example
 	// https://example.org. "*" means all. Browsers keep pages of other origins out.
@@ -50,12 +49,12 @@ type Config struct {
 	Hosts []string
 
 	// Places limits the connections of all the node's servers for clients together. More are refused
-	// with a reason. nil is 4,096 connections of this server alone.
+	// with a reason.
 	Places      *stream.Places
 	MaxRequests int   // served at the same time, after they have arrived; more get status 429. 0: 1,024
 	MaxBody     int64 // bytes of a request's body, four times as many for a transaction; more get status 413. 0: 32 MiB
 
-	// Users are those of the cluster. nil: everybody may do everything.
+	// Users are those of the cluster.
 	Users *access.Directory
 
 	RequestTimeout time.Duration // for the cluster's answer. 0: 5 s
@@ -68,16 +67,6 @@ type Config struct {
 func (cfg Config) withDefaults() (Config, error) {
 	if cfg.Listener == nil || cfg.Cluster == nil || cfg.Ready == nil {
 		return cfg, errors.New("http server: Listener, Cluster and Ready must be set")
-	}
-	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
-	if cfg.Places == nil {
-		cfg.Places = stream.NewPlaces(4096, cfg.Logger)
-	}
-	if cfg.Requests == nil {
-		cfg.Requests = reqlog.New()
-	}
-	if cfg.Users == nil {
-		cfg.Users = access.Open()
 	}
 	return cfg, errors.Join(
 		defaults.Set("MaxRequests", &cfg.MaxRequests, 1024),

@@ -43,7 +43,7 @@ const (
 	maxValue = 1 << 20
 )
 
-// Config configures a [Dashboard]. All fields but History are required.
+// Config configures a [Dashboard]. All fields are required.
 type Config struct {
 	Cluster *caller.Caller
 	// State returns what the page shows, as a document for JSON.
@@ -177,11 +177,7 @@ func answer(out http.ResponseWriter, doc any, err error) {
 // history answers with the samples of the load after a time.
 func (d *Dashboard) history(out http.ResponseWriter, r *http.Request) {
 	after, err := number(r, "after", int64(math.MaxInt64))
-	var samples any = []any{}
-	if d.cfg.History != nil {
-		samples = d.cfg.History(after)
-	}
-	answer(out, samples, err)
+	answer(out, d.cfg.History(after), err)
 }
 
 // messageOf leaves out the place in a transaction, since the user has written none.

@@ -34,7 +34,7 @@ func newBoard(t *testing.T) *board {
 	cluster := caller.Within(node, 5*time.Second)
 	t.Cleanup(func() { _ = cluster.Close() }) // never fails
 	node.Start(cluster.DoPart)
-	return &board{t, New(Config{Cluster: cluster}), direct.Within(cluster, new(caller.Seen), access.System), access.System}
+	return &board{t, New(Config{Cluster: cluster, History: func(int64) any { return []any{} }}), direct.Within(cluster, new(caller.Seen), access.System), access.System}
 }
 
 // ask sends a request as the page does, and returns the status and the body of the answer.

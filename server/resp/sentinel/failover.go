@@ -18,9 +18,6 @@ func (s *session) failOver(r *wire.Reply) error {
 		return err
 	}
 	cfg := &s.server.cfg
-	if cfg.FailOver == nil {
-		return errNoReplica
-	}
 	s.server.awaitMaster()
 	ctx, cancel := context.WithTimeout(s.server.ctx, ioTimeout)
 	defer cancel()

@@ -96,9 +96,6 @@ func (s *Server) master(v View, r *wire.Reply) {
 func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 
 func (s *Server) offsetsOf(instances []Instance) map[string]uint64 {
-	if s.cfg.Offsets == nil {
-		return nil
-	}
 	var nodes []string
 	for _, instance := range instances {
 		nodes = append(nodes, instance.Node)

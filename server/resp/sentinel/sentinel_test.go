@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -14,6 +15,7 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -34,8 +36,10 @@ func start(t *testing.T, view *View) (address string) {
 	places := stream.NewPlaces(200, log)
 	places.Reserve(100)
 	s := NewServer(Config{
-		Listener: l, Name: "cache", Node: "b", View: func() View { return *view }, Isolated: func() {},
-		Users: users, Places: places, Memory: budget.New(64 << 20), Logger: log, DownAfter: 2 * time.Second,
+		Listener: l, Name: "cache", Node: "b", View: func() View { return *view },
+		Offsets:  func(context.Context, []string) map[string]uint64 { return nil },
+		FailOver: func(context.Context) *op.Error { return op.Invalid("", "there is no replica") },
+		Users:    users, Places: places, Memory: budget.New(64 << 20), Logger: log, DownAfter: 2 * time.Second,
 	})
 	served := make(chan error)
 	go func() { served <- s.Serve() }()
@@ -138,7 +142,7 @@ func TestChangesAreAnnouncedOnce(t *testing.T) {
 	t.Parallel()
 	var got string
 	w := watcher{
-		cfg:        &Config{Name: "cache", Logger: slog.New(slog.DiscardHandler), Isolated: func() { got += "isolated" }},
+		cfg:        &Config{Name: "cache", Logger: slog.New(slog.DiscardHandler)},
 		publish:    func(e event) { got += e.channel + " " + e.text + ";" },
 		disconnect: func() { got += "disconnect;" },
 	}
@@ -156,7 +160,7 @@ func TestChangesAreAnnouncedOnce(t *testing.T) {
 		{new(View), ""}, {ledBy("a"), ""}, {new(View), ""}, {ledBy("a"), ""}, {new(View), ""},
 		{ledBy("b"), "+sdown master cache a 6379;+switch-master cache a 6379 b 6379;"},
 		{back, "+sentinel sentinel " + back.Sentinels[0].runID() + " c 26379 @ cache b 6379;"}, {back, ""},
-		{new(View), ""}, {new(View), "disconnect;isolated"}, {new(View), ""}, {new(View), "disconnect;"},
+		{new(View), ""}, {new(View), "disconnect;"}, {new(View), ""}, {new(View), "disconnect;"},
 		{withReplica(false), "+slave slave a:6379 a 6379 @ cache b 6379;"}, {withReplica(false), ""},
 		{withReplica(true), "+sdown slave a:6379 a 6379 @ cache b 6379;"}, {withReplica(true), ""},
 		{withReplica(false), "-sdown slave a:6379 a 6379 @ cache b 6379;"},

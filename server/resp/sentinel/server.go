@@ -19,17 +19,15 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 )
 
-// Config configures a [Server]. All fields but Isolated, Offsets, FailOver and DownAfter are required.
+// Config configures a [Server]. All fields are required.
 type Config struct {
 	Listener net.Listener // the server closes it
 	Name     string       // of the master, as clients ask for it
 	Node     string       // the id of this node
 	View     func() View  // must not block
-	// Isolated is called once when this node has known no master for a while.
-	Isolated func()
-	// Offsets returns replication offsets by node. It may wait a moment. Without it, they are 0.
+	// Offsets returns replication offsets by node. It may wait a moment.
 	Offsets func(ctx context.Context, nodes []string) map[string]uint64
-	// FailOver is shard.Master.FailOver. Without it, no replica can be promoted.
+	// FailOver is shard.Master.FailOver.
 	FailOver func(ctx context.Context) *op.Error
 	// DownAfter is the configured silence after which a master is replaced. Clients only read it.
 	DownAfter time.Duration

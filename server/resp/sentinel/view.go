@@ -83,10 +83,9 @@ type watcher struct {
 	disconnect func()
 	elected    atomic.Pointer[election] // any goroutine may read it
 
-	last     View // with a master
-	looked   time.Time
-	missing  time.Duration // for how long there was no master, at most since the last disconnect
-	isolated bool          // there was such a disconnect
+	last    View // with a master
+	looked  time.Time
+	missing time.Duration // for how long there was no master, at most since the last disconnect
 }
 
 func (w *watcher) run(ctx context.Context) {
@@ -125,7 +124,6 @@ func (w *watcher) note(v View, now time.Time) {
 	w.noteReplicas(v)
 	w.last = v
 	w.missing = 0
-	w.isolated = false
 }
 
 // timeAsMaster returns for how long this node has known a master in that role.
@@ -144,11 +142,7 @@ func (w *watcher) noteNoMaster(passed time.Duration) {
 		return
 	}
 	w.disconnect()
-	if w.last.hasMaster() && !w.isolated && w.cfg.Isolated != nil {
-		w.cfg.Isolated()
-	}
 	w.missing = 0
-	w.isolated = true
 }
 
 func (w *watcher) noteReplicas(v View) {
