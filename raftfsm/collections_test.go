@@ -64,7 +64,7 @@ func TestCollectionsAreThoseOfTheModel(t *testing.T) {
 				if c.kind != collection.Hash {
 					return 0
 				}
-				return collection.LastEnd(c.Tree)
+				return (&collection.Call{Tree: c.Tree}).LastEnd()
 			}
 			before := last()
 			a, changed := verb.Do(&collection.Call{Tree: c.Tree, Key: o.Key, Seed: o.Seed, Now: now, DensePages: f.Settings().DensePages}, o.Args)

@@ -23,6 +23,18 @@ func observing(t Topology) *scriptedObserver {
 	return o
 }
 
+// startMaster serves a node that a Sentinel names as the master. demote names another one, which disconnects the clients.
+func startMaster(t *testing.T) (s *Server, address string, demote func()) {
+	t.Helper()
+	observer := observing(Topology{Master: Instance{Node: "n1"}, Sentinel: true})
+	s, address = startServer(t, ServerConfig{Node: newTestNode(t), Standalone: true, Observer: observer})
+	s.failover.FollowRole(t.Context())
+	return s, address, func() {
+		observer.topology.Store(&Topology{Master: Instance{Node: "n2"}, Sentinel: true})
+		s.failover.FollowRole(t.Context())
+	}
+}
+
 func TestBlockedClientsGetAClosedConnection(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -109,8 +121,8 @@ func TestALoginBeforeTheUsersAreKnownGetsLoading(t *testing.T) {
 
 func TestCommandsBlockAgainAfterADisconnect(t *testing.T) {
 	t.Parallel()
-	s, address := startServer(t, ServerConfig{Node: newTestNode(t)})
-	s.Disconnect()
+	_, address, demote := startMaster(t)
+	demote()
 	dial(t, address).want("BLPOP q 0.001", "nil")
 }
 

@@ -91,12 +91,12 @@ func TestABlockedClientPopsAfterThePause(t *testing.T) {
 
 func TestAFailoverDropsPausedWrites(t *testing.T) {
 	t.Parallel()
-	s, addr := startServer(t, ServerConfig{Node: newTestNode(t)})
+	s, addr, demote := startMaster(t)
 	c := dial(t, addr)
 	c.want("CLIENT PAUSE 3600000 WRITE", "+OK")
 	c.send("SET k v")
 	awaitHeld(t, s)
-	s.Disconnect()
+	demote()
 	c.ended()
 	c = dial(t, addr)
 	c.want("CLIENT UNPAUSE", "+OK")

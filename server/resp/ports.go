@@ -169,10 +169,6 @@ func (p *port) completeView() (*topology.View, error) {
 	return v, nil
 }
 
-// Disconnect ends the present connections, once their commands are answered. Blocked clients get no reply. It does not wait. Clients may
-// connect again.
-func (s *Server) Disconnect() { s.failover.Disconnect() }
-
 // failoverClients returns the connections as package failover sees them.
 func (all ports) failoverClients() (clients []*failover.Client) {
 	for _, c := range all.conns() {

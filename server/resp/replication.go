@@ -40,7 +40,7 @@ func (id soleMaster) Topology() Topology { return Topology{Master: Instance{Node
 
 func (soleMaster) Statuses(context.Context, []string) []clusterop.NodeStatus { return nil }
 
-// progress is what [Replicas] may offer besides. shard.Replicas documents the methods.
+// progress tells how far the replicas of other nodes are. shard.Replicas documents the methods.
 type progress interface {
 	Stored(ctx context.Context, group, index uint64, nodes []string, wanted int) int
 	Offsets(ctx context.Context, nodes []string) (map[string]uint64, map[string]time.Duration)

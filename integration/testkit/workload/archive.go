@@ -119,7 +119,7 @@ func ArchivedState(t *testing.T, store objectstore.Store, when archive.When) (st
 		t.Fatal(err)
 	}
 	state = map[string]string{}
-	err = instant.Records(t.Context(), func(_ uint16, records []op.Adopted) error {
+	err = instant.Select(t.Context(), func([]byte) bool { return true }, func(_ uint16, records []op.Adopted) error {
 		for _, r := range records {
 			state[string(r.Key)] += string(r.Value) // twice if two groups have it
 		}

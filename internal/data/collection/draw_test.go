@@ -51,7 +51,7 @@ func (d draw) arguments(v *Verb) (args []string) {
 	case Text:
 		return d.ofText(v)
 	}
-	if v.EndsFields() {
+	if table(verbsOf(Hash, endVerbs()))[v.Name] != nil {
 		return d.ofFieldEnds(v)
 	}
 	n := v.least + d.IntN(2)*d.IntN(4)

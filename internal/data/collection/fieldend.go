@@ -188,9 +188,7 @@ func (h hash) removeEnded() {
 }
 
 // LastEnd returns when the last field of a hash ends, and the hash with it. It is 0 if some field has no deadline.
-func LastEnd(t *tree.Tree) (deadline int64) { return (&Call{Tree: t}).LastEnd() }
-
-// LastEnd is the function of that name. It needs no search if the command has made one.
+// It needs no search if the command has made one.
 func (c *Call) LastEnd() (deadline int64) {
 	n := c.hash().ending()
 	if n == 0 || c.Len() != 3*n {

@@ -161,7 +161,7 @@ func TestFieldsEndAsInTheModel(t *testing.T) {
 					}
 				}
 				if len(names) > 0 {
-					want("the end of the hash", LastEnd(hash), max(last, 0))
+					want("the end of the hash", (&Call{Tree: hash}).LastEnd(), max(last, 0))
 				}
 				name := field.Draw(t, "field")
 				f, found := model[name]

@@ -6,7 +6,6 @@ package datatype
 type Type struct {
 	Name   string // as TYPE tells it
 	Tag    byte   // the first byte of a root record; it is in logs and snapshots
-	Level  uint64 // the feature level from which on a cluster has the type
 	Events byte   // its class in the setting notify-keyspace-events
 
 	// These are zero unless the elements can be listed and added.
@@ -32,12 +31,12 @@ const String = "string"
 
 // table is never changed.
 var table = []Type{
-	{Name: String, Tag: 't', Level: 1, Events: '$'},
-	{Name: "hash", Tag: 'h', Level: 13, Events: 'h', Element: Field, Pairs: 'f', Add: "hset"},
-	{Name: "list", Tag: 'l', Level: 13, Events: 'l', Element: Single, Pairs: 'e', Add: "rpush"},
-	{Name: "set", Tag: 's', Level: 13, Events: 's', Element: Single, Pairs: 'm', Add: "sadd"},
-	{Name: "zset", Tag: 'z', Level: 13, Events: 'z', Element: Scored, Pairs: 's', Add: "zadd"},
-	{Name: "stream", Tag: 'x', Level: 13, Events: 't', Element: Entry, Pairs: 's', Add: "stream|copy"},
+	{Name: String, Tag: 't', Events: '$'},
+	{Name: "hash", Tag: 'h', Events: 'h', Element: Field, Pairs: 'f', Add: "hset"},
+	{Name: "list", Tag: 'l', Events: 'l', Element: Single, Pairs: 'e', Add: "rpush"},
+	{Name: "set", Tag: 's', Events: 's', Element: Single, Pairs: 'm', Add: "sadd"},
+	{Name: "zset", Tag: 'z', Events: 'z', Element: Scored, Pairs: 's', Add: "zadd"},
+	{Name: "stream", Tag: 'x', Events: 't', Element: Entry, Pairs: 's', Add: "stream|copy"},
 }
 
 // ByTag returns the type of a root record, or the zero Type.

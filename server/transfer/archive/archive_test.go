@@ -148,7 +148,7 @@ func stateAt(ctx context.Context, r *Reader, when When) (values map[string]strin
 		return nil, 0, err
 	}
 	values = map[string]string{}
-	err = in.Records(ctx, func(_ uint16, records []op.Adopted) error {
+	err = in.Select(ctx, func([]byte) bool { return true }, func(_ uint16, records []op.Adopted) error {
 		for _, record := range records {
 			values[string(record.Key)] = string(record.Value)
 		}

@@ -67,7 +67,7 @@ func fullCache(t *testing.T, limit int64) map[string][]byte {
 func digestsOf(t *testing.T, r *Reader, sample func()) (map[string]uint64, error) {
 	r.Progress = func(int64, int64) { sample() }
 	digests := map[string]uint64{}
-	err := must(r.Choose(t.Context(), When{})).Records(t.Context(), func(_ uint16, records []op.Adopted) error {
+	err := must(r.Choose(t.Context(), When{})).Select(t.Context(), func([]byte) bool { return true }, func(_ uint16, records []op.Adopted) error {
 		for _, record := range records {
 			digests[string(record.Key)] = xxhash.Sum64(record.Value)
 		}

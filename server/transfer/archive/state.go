@@ -17,12 +17,8 @@ import (
 
 // This file turns an instant into records, or into a backup. One group is in memory at a time.
 
-// Records calls visit as raftfsm.Read does, for all groups.
-func (in *Instant) Records(ctx context.Context, visit backup.Visitor) error {
-	return in.Select(ctx, func([]byte) bool { return true }, visit)
-}
-
-// Select is Records for the keys that wanted accepts. It is not asked about pages, which go with their collection or string.
+// Select calls visit as raftfsm.Read does, for the keys of all groups that wanted accepts.
+// It is not asked about pages, which go with their collection or string.
 func (in *Instant) Select(ctx context.Context, wanted func(key []byte) bool, visit backup.Visitor) error {
 	return in.eachGroup(ctx, func(p *replay) error {
 		visit := backup.Shifted(clusterid.Hash(in.reader.Cluster), backup.Correction(p.state.Time(), in.ClusterTime()), visit)

@@ -64,12 +64,6 @@ func (p *port) disconnect() {
 	p.blocking.open()
 }
 
-// Disconnect ends all present connections, once their commands are answered. It does not wait.
-func (c *Controller) Disconnect() {
-	c.plain.disconnect()
-	c.cluster.disconnect()
-}
-
 // AwaitRegistrations lets clients register the jobs that they have just popped, before their connections end.
 func (c *Controller) AwaitRegistrations(ctx context.Context) {
 	if c.cfg.Delivering() {
