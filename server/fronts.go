@@ -6,6 +6,7 @@ import (
 	"net"
 
 	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server/internal/admin"
 	"github.com/ringraft/ringraft/server/internal/httpapi"
 	"github.com/ringraft/ringraft/server/internal/web"
@@ -102,13 +103,7 @@ func (fs fronts) serve() <-chan error {
 
 // end ends all fronts at the same time.
 func (fs fronts) end(end func(front) error) error {
-	ended := make(chan error, len(fs))
-	for _, f := range fs {
-		go func() { ended <- end(f) }()
-	}
-	var errs []error
-	for range fs {
-		errs = append(errs, <-ended)
-	}
+	errs := make([]error, len(fs))
+	tasks.InParallel(fs, func(i int, f front) { errs[i] = end(f) })
 	return errors.Join(errs...)
 }

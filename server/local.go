@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op/clusterid"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/peer"
@@ -231,13 +232,11 @@ func (c *Local) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	errs := make([]error, len(c.nodes))
-	var ended sync.WaitGroup
-	for i, n := range c.nodes {
+	tasks.InParallel(c.nodes, func(i int, n *localNode) {
 		if n.node != nil {
-			ended.Go(func() { errs[i] = n.stop() })
+			errs[i] = n.stop()
 		}
-	}
-	ended.Wait()
+	})
 	if err := errors.Join(errs...); err != nil {
 		c.t.Errorf("end a local cluster: %v", err)
 	}

@@ -81,11 +81,7 @@ func (s *Server) openPorts() ports {
 func (s *Server) endPorts(end func(*stream.Acceptor) error) error {
 	ports := s.openPorts()
 	errs := make([]error, len(ports))
-	var ending sync.WaitGroup
-	for i, p := range ports {
-		ending.Go(func() { errs[i] = end(&p.accept) })
-	}
-	ending.Wait()
+	tasks.InParallel(ports, func(i int, p *port) { errs[i] = end(&p.accept) })
 	return errors.Join(errs...)
 }
 

@@ -25,10 +25,7 @@ func (w *waiter) mayEvict() bool {
 	if w.claim == nil || w.approved.Load() {
 		return true
 	}
-	select {
-	case w.asked <- struct{}{}:
-	default:
-	}
+	w.asked.Send()
 	return false
 }
 

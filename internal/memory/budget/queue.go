@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/memory/claim"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // reviewPeriod is the time between reviews while memory is short. A new waiter or a large change starts one at once.
@@ -33,7 +34,7 @@ type waiter struct {
 	trying    bool // it leaves after one review
 
 	claim    func() claim.Claim // may be nil
-	asked    chan struct{}      // holds one token: a review wants the claim
+	asked    tasks.Signal       // a review wants the claim
 	approved atomic.Bool
 
 	done chan struct{} // closed under the account's lock
@@ -44,7 +45,7 @@ func (w *waiter) reserves() bool { return w.kind == reservation || w.kind == str
 
 func (w *waiter) wait(deadline time.Time) error {
 	w.done = make(chan struct{})
-	w.asked = make(chan struct{}, 1)
+	w.asked = tasks.NewSignal()
 	w.seat.budget.queue.add(w)
 	late := time.NewTimer(time.Until(deadline))
 	defer late.Stop()

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 const (
@@ -43,12 +45,8 @@ func awaitStop(mayStop func(context.Context) error) http.HandlerFunc {
 		ctx, end := r.Context(), time.Now().Add(stopPatience)
 		_ = http.NewResponseController(out).SetWriteDeadline(end.Add(answerTimeout)) // an error shows at the write
 		err := mayStop(ctx)
-		for err != nil && ctx.Err() == nil && time.Now().Before(end) {
-			select {
-			case <-time.After(stopPause):
-				err = mayStop(ctx)
-			case <-ctx.Done():
-			}
+		for err != nil && time.Now().Before(end) && tasks.Pause(ctx, stopPause) {
+			err = mayStop(ctx)
 		}
 		answer(out, err)
 	}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server/internal/httpserver"
 	"github.com/ringraft/ringraft/transport/certs"
 )
@@ -151,9 +152,7 @@ func whileAdmitted(users *access.Directory, next http.Handler) http.HandlerFunc 
 			defer end()
 			u := access.In(ctx)
 			for u.MayAll() || u.Name() != "" && users.Recognized(users.Anybody(), u.Name) == u {
-				select {
-				case <-time.After(time.Second):
-				case <-ctx.Done():
+				if !tasks.Pause(ctx, time.Second) {
 					return
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/internal/op/compat"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/server/internal/backlog"
 )
@@ -42,12 +43,7 @@ type Trimmer struct {
 // Run trims until ctx ends.
 func (t Trimmer) Run(ctx context.Context) {
 	nextRound := t.Node.Clock() + firstRound.Milliseconds()
-	for pause := period; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pause):
-		}
+	for pause := period; tasks.Pause(ctx, pause); {
 		pause = period
 		m := t.Node.Map()
 		if !compat.At(m.FeatureLevel).LastingEvents {

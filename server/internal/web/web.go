@@ -24,6 +24,7 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -113,10 +114,7 @@ func (d *Dashboard) live(out http.ResponseWriter, r *http.Request) {
 		if _, err := fmt.Fprintf(out, "data: %s\n\n", d.newest(ctx)); err != nil || control.Flush() != nil {
 			return
 		}
-		select {
-		case <-time.After(beat):
-		case <-ctx.Done():
-		}
+		tasks.Pause(ctx, beat)
 	}
 }
 

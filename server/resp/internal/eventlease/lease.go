@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server/resp/internal/peers"
 )
 
@@ -112,18 +113,11 @@ func (l *Lease) askOthers(ctx context.Context) (granted bool) {
 	if slices.ContainsFunc(others, l.peers.Slow) {
 		return false
 	}
-	var refused atomic.Bool
-	var calls sync.WaitGroup
-	for _, node := range others {
-		calls.Go(func() {
-			agreed, _ := l.ask(ctx, node, requestMessage) // no answer is a refusal
-			if !agreed {
-				refused.Store(true)
-			}
-		})
-	}
-	calls.Wait()
-	return !refused.Load()
+	agreed := make([]bool, len(others))
+	tasks.InParallel(others, func(i int, node string) {
+		agreed[i], _ = l.ask(ctx, node, requestMessage) // no answer is a refusal
+	})
+	return !slices.Contains(agreed, false)
 }
 
 // surrender ends the lease, and any request for it. It reports whether all writes under it have ended.

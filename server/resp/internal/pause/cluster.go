@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
@@ -77,11 +76,7 @@ func (c *Cluster) FollowMaster(master string) {
 
 func (c *Cluster) applyAtAll(ctx context.Context, nodes []string, change Change) (unconfirmed []string) {
 	errs := make([]error, len(nodes))
-	var calls sync.WaitGroup
-	for i, node := range nodes {
-		calls.Go(func() { errs[i] = c.applyAt(ctx, node, change) })
-	}
-	calls.Wait()
+	tasks.InParallel(nodes, func(i int, node string) { errs[i] = c.applyAt(ctx, node, change) })
 	for i, err := range errs {
 		if err != nil && !peers.HasNoFront(err) {
 			unconfirmed = append(unconfirmed, nodes[i])

@@ -1,12 +1,12 @@
 package pipeline
 
 import (
-	"encoding/binary"
 	"errors"
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/messagelog"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/exec"
 	"github.com/ringraft/ringraft/server/resp/internal/session"
@@ -127,24 +127,21 @@ func (r *unitResult) failures() map[int]error {
 }
 
 func (r *unitResult) appendTo(results []byte) []byte {
-	encoded := op.EncodeDetail(r)
-	results = binary.AppendUvarint(results, uint64(len(encoded)))
-	return append(results, encoded...)
+	return fields.AppendBytes(results, op.EncodeDetail(r))
 }
 
 func decodeResults(encoded []byte, units int) (results []unitResult, err error) {
-	for len(encoded) > 0 {
-		size, n := binary.Uvarint(encoded)
-		if n <= 0 || size > uint64(len(encoded)-n) || len(results) == units {
+	r := fields.Reader{B: encoded}
+	for len(r.B) > 0 {
+		next := r.Bytes()
+		if r.Err() != nil || len(results) == units {
 			return nil, errMalformedJob
 		}
-		end := n + int(size)
 		var result unitResult
-		if err := op.DecodeDetail(encoded[n:end], &result); err != nil {
+		if err := op.DecodeDetail(next, &result); err != nil {
 			return nil, err
 		}
 		results = append(results, result)
-		encoded = encoded[end:]
 	}
 	return results, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server/resp/internal/peers"
 )
 
@@ -88,7 +89,7 @@ func (h *Broker) linkTo(node string) *link {
 	if l, known := h.links.Load(node); known {
 		return l.(*link)
 	}
-	l := &link{node: node, peers: h.peers, memory: h.memory, start: time.Now().UnixNano(), retry: make(chan struct{}, 1)}
+	l := &link{node: node, peers: h.peers, memory: h.memory, start: time.Now().UnixNano(), retry: tasks.NewSignal()}
 	known, _ := h.links.LoadOrStore(node, l)
 	return known.(*link)
 }
