@@ -18,4 +18,13 @@
 //
 // The whole test is in visitors_test.go of this package. Programs that use Redis or HTTP find the
 // cluster at the addresses from [Local.Redis] and [Local.HTTP].
+//
+// # Invariants
+//
+//   - A node opens its parts one after the other, and each uses only those before it. If one fails, New closes the others.
+//   - A node does no work of its own before all its ports are open.
+//   - Each listener has one owner: the node, until a front or the network takes it.
+//   - A node that stops hands over its leaderships first, then answers open requests, then completes its archive.
+//   - A flag changes a setting of a running cluster only if it was edited since the last start, or if nobody has chosen that setting.
+//   - All fronts for clients share one budget of memory and one limit on connections. The admin port uses neither.
 package server

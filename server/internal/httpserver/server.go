@@ -1,5 +1,11 @@
 // Package httpserver is what the HTTP servers of a node have in common: how they start and end, and by which names requests
 // may call them.
+//
+// Invariants:
+//
+//   - Close closes the listener, also if Serve never ran. Shutdown ends with Close.
+//   - Serve returns nil only after Shutdown or Close.
+//   - [Names.Admits] accepts a domain name other than localhost only if it is listed, or if "*" is.
 package httpserver
 
 import (

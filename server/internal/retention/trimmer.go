@@ -1,5 +1,11 @@
 // Package retention removes the events of outboxes that all consumer groups have handled. It runs on the nodes, because no group of
 // replicas knows all consumer groups. See docs/decisions/0069-queues.md.
+//
+// Invariants:
+//
+//   - An event stays until all consumer groups of its outbox have handled it.
+//   - An event that is younger than client.DefaultKeep goes only if a group is crowded, and the policy is noeviction.
+//   - A node looks for outboxes only in the groups that it leads.
 package retention
 
 import (

@@ -1,5 +1,12 @@
 // Package replication presents a cluster as a Redis master with replicas: in INFO, ROLE, HELLO and WAIT. It also decides when a node
 // sends its clients away. See docs/decisions/0091-sentinel.md.
+//
+// Invariants:
+//
+//   - A witness is never reported as the master, and neither is a node that stops.
+//   - A count of replicas leaves out the leader. It is the lowest of the counted groups, so it holds for each of their keys.
+//   - No reported offset is above this node's own.
+//   - [Monitor.Check] returns each change once. Only a node with a Sentinel is demoted or promoted.
 package replication
 
 import (
