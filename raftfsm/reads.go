@@ -71,6 +71,7 @@ func (f *Reads) readLocked(b []byte, o op.Read, r Reading, postponed *view.Postp
 	}
 	v := f.views.Get().(*view.View)
 	res, damage := v.Answer(f.state.Source(), o, r, (*valuebuf.Buffer)(&b), postponed)
+	v.Close()
 	f.views.Put(v)
 	if damage != nil {
 		res = f.damaged(damage)

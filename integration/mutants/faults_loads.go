@@ -6,7 +6,7 @@ const cacheModel = "TestSimNoCallerGetsARowThatWasInvalidatedBeforeItCame"
 var loadFaults = []fault{
 	{
 		name: "idledelete", what: "The delete of an absent key never reaches the log.",
-		edits: []edit{{`o.Cond.idle(v, o.Key, !asReader(v).HasLease(o.Key))`, `o.Cond.idle(v, o.Key, true)`}},
+		edits: []edit{{`o.Cond.idle(v, o.Key, !v.HasLease(o.Key))`, `o.Cond.idle(v, o.Key, true)`}},
 		nets:  []net{{cacheModel}},
 	},
 	{

@@ -20,12 +20,12 @@ var lockFaults = []fault{
 	},
 	{
 		name: "oldguard", what: "A slot does not refuse a token that is older than the newest that was admitted there.",
-		edits: []edit{{"case newest > o.Token:\n\t\t\treturn Fail(fenced(o.Name))\n", ""}},
+		edits: []edit{{`case newest > o.Token:`, `case false:`}},
 		nets:  []net{{"TestSimNoLateHolderWrites"}},
 	},
 	{
 		name: "lateadmission", what: "A token is admitted however long ago it held the lock.",
-		edits: []edit{{`(o.Since == 0 || now >= o.Since+admissionTime)`, `o.Since == 0`}},
+		edits: []edit{{`(o.Since == 0 || now >= o.Since+lockop.AdmissionTime)`, `o.Since == 0`}},
 		nets:  []net{{"TestATokenIsAdmittedOnlySoonAfterItsHolderWasSeen"}},
 	},
 	{
@@ -71,7 +71,7 @@ var lockFaults = []fault{
 	},
 	{
 		name: "evictlock", what: "The lock of a Redis client is evicted if there are many others.",
-		edits: []edit{{`kind, r.Sticky = op.ClientLockKind, true`, `kind, r.Sticky, r.Protected = op.ClientLockKind, true, false`}},
+		edits: []edit{{`kind = op.ClientLockKind`, `kind, r.Protected = op.ClientLockKind, false`}},
 		nets:  []net{{"TestNoFloodTakesALockFromARedisClient"}, {"TestNoFloodTakesALockAway"}},
 	},
 	{

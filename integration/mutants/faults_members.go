@@ -74,7 +74,7 @@ var memberFaults = []fault{
 	// Splits. TestSplitsHold plants more faults into a model.
 	{
 		name: "routeronly", what: "A group takes writes to slots that it has given away. Only the router looks who has them.",
-		edits: []edit{{"case s.records.owned.Split != 0 && s.records.owned.misses(s.slotHash, c.Op.(op.Write)) != nil:", "case false:"}},
+		edits: []edit{{`case owned.Split != 0 && owned.Misses(s.SlotHash(), c.Op.(op.Write)) != nil:`, `case false:`}},
 		nets:  []net{{"TestChildHasWhatItsParentHad"}},
 	},
 	{
@@ -89,12 +89,12 @@ var memberFaults = []fault{
 	},
 	{
 		name: "splitlocked", what: "A group is divided while a transaction over several groups has locked keys.",
-		edits: []edit{{"|| s.txns.NumLocked() > 0 {", "{"}},
+		edits: []edit{{`o.Change <= owned.Split || g.txns.NumLocked() > 0 {`, `o.Change <= owned.Split {`}},
 		nets:  []net{{"TestChildHasWhatItsParentHad"}},
 	},
 	{
 		name: "sessiontwice", what: "A new group and its parent give the same ids to new sessions.",
-		edits: []edit{{"s.sessions.SkipIDs(firstSession(s.sessions.Opened()>>resetShift, o.Child))", ""}},
+		edits: []edit{{`g.sessions.SkipIDs(firstSession(g.sessions.Opened()>>resetShift, o.Child))`, ``}},
 		nets:  []net{{"TestChildHasWhatItsParentHad"}},
 	},
 	{
@@ -123,7 +123,7 @@ var memberFaults = []fault{
 	// Backups.
 	{
 		name: "halfsaved", what: "A backup lacks the prepared parts of transactions that were committed.",
-		edits: []edit{{"if s.group.FSM.Prepared(finish.Attempt) {", "if false {"}},
+		edits: []edit{{`if s.group.FSM.Txns().Prepared(finish.Attempt) {`, `if false {`}},
 		nets:  []net{{"TestSimBackupsHaveTransactionsWhole"}, {"TestSimABackupWaitsForNoOpenTransaction"}},
 	},
 	{
@@ -138,7 +138,7 @@ var memberFaults = []fault{
 	},
 	{
 		name: "serveduringrestore", what: "Groups go on serving while a restore ends, so clients see old records after new ones.",
-		edits: []edit{{`next.Leaving[i], next.Gone[i] = ^next.Gone[i], ^uint64(0)`, `next.Leaving[i] = ^next.Gone[i]`}},
+		edits: []edit{{`o.Gone[i] = math.MaxUint64`, ``}},
 		nets:  []net{{"TestSimRestoresAreOneInstant"}, {"TestRestoreIsSeenAtItsEnd"}},
 	},
 	{

@@ -10,7 +10,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "walkorder", what: "After a split or a restore, each replica handles records in the order of its own memory.",
-		edits: []edit{{`cmp.Or(cmp.Compare(rs.cache.Rank(a), rs.cache.Rank(b)), bytes.Compare(a, b))`, `cmp.Or(0)`}},
+		edits: []edit{{`cmp.Or(cmp.Compare(t.cache.Rank(a), t.cache.Rank(b)), bytes.Compare(a, b))`, `cmp.Or(bytes.Compare(nil, nil))`}},
 		nets:  []net{{"TestReplicasSweepTheSameRecordsAfterASplit"}, {"TestReplicasAgreeAfterARestore"}},
 	},
 	{
@@ -20,12 +20,12 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "snapshotinrestore", what: "A snapshot drops the entries that have the records of a restore.",
-		edits: []edit{{` && !s.restore.staged.logged()`, ``}, {`case staged && f.state.restore.staged.logged():`, `case f.state.restore.staged.logged():` + "\nstaged = false\ncase false:"}},
+		edits: []edit{{`HasForeign() && !logged`, `HasForeign() && (!logged || logged)`}, {`case logged && purpose != ForCopy:`, "case logged:\npurpose = ForCopy\ncase false:"}},
 		nets:  []net{{"TestSimFullClusterRestoresThroughKills"}},
 	},
 	{
 		name: "onequeue", what: "A read does not count where new records are evicted first.",
-		edits: []edit{{`rs.cache.Use(slot, key, rs.partitions.LFU(key))`, `rs.cache.Use(slot, key, false)`}},
+		edits: []edit{{`o.table.cache.Use(slot, key, o.table.partitions.LFU(key))`, `o.table.cache.Use(slot, key, false)`}},
 		nets:  []net{{"TestWhatIsReadOnceDisplacesNothingElse"}, {"TestStateIsThatOfAPlainMap"}},
 	},
 	{
@@ -52,7 +52,7 @@ var nodeFaults = []fault{
 	// Time, order of use and eviction.
 	{
 		name: "localclock", what: "Group time follows the clock of a node that reads, so that it judges deadlines by its own clock from then on.",
-		edits: []edit{{`func (f *FSM) nowLocked(clock int64) int64 {`, `func (f *FSM) nowLocked(clock int64) int64 { f.state.time = max(f.state.time, clock)`}},
+		edits: []edit{{`v.now = max(s.records.Now(), r.Clock)`, `v.now = max(s.records.Now(), r.Clock); s.records.Clock().Set(v.now)`}},
 		nets:  []net{order},
 	},
 	{
@@ -67,7 +67,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "timegoesback", what: "Group time is that of the last entry, even if it is an earlier one.",
-		edits: []edit{{`max(s.logTime(), min(e.Time, snapfile.MaxTime))`, `min(e.Time, snapfile.MaxTime)`}},
+		edits: []edit{{`max(c.LogTime(), min(logTime, snapfile.MaxTime))`, `min(logTime, snapfile.MaxTime)`}},
 		nets:  []net{{"TestSimTimeNeverGoesBackWhileClocksLeap"}, {"TestStateScenarios"}},
 	},
 	{
@@ -82,7 +82,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "evictunmoved", what: "A record that was read keeps its place in the order of eviction.",
-		edits: []edit{{`!rs.hasFlushed(key) && `, `false && `}},
+		edits: []edit{{`!t.flushes.hidesKey(key) && `, `false && `}},
 		nets:  []net{{"TestStateIsThatOfAPlainMap"}},
 	},
 	{
@@ -117,7 +117,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "noquota", what: "A prefix over its quota evicts the keys of others.",
-		edits: []edit{{`ev.records.grown[i].bytes > 0 &&`, `i < 0 &&`}},
+		edits: []edit{{`if grown <= 0 || `, `if grown <= 0 || i >= 0 || `}},
 		nets:  []net{{"TestAPrefixOverItsQuotaTakesNothingFromOthers"}},
 	},
 

@@ -9,7 +9,7 @@ var resetFaults = []fault{
 	},
 	{
 		name: "resetaborts", what: "A group takes a decision that a reset has taken for an abort.",
-		edits: []edit{{`case o.Attempt.mayBeForgotten(s):`, `case false:`}},
+		edits: []edit{{`case o.Attempt.MayBeForgotten(s):`, `case false:`}},
 		nets:  []net{{"TestSimAResetOfTheHomeGroupBringsNoOldValueBack"}},
 	},
 	{

@@ -5,7 +5,7 @@ var reuseFaults = []fault{
 	{
 		name: "latecopy", what: "A read releases its workspace before it copies the value.",
 		edits: []edit{
-			{`(*values)(&b).ownAll(&res)`, `v.workspace.Release(); (*values)(&b).ownAll(&res)`},
+			{`memory.OwnAll(&res)`, `v.workspace.Release(); memory.OwnAll(&res)`},
 		},
 		nets: []net{{"TestConcurrentReadsKeepTheirOwnNumbers"}, {"TestRedisReadsOfConcurrentConnections"}},
 		tags: "poison",

@@ -27,7 +27,7 @@ var workFaults = []fault{
 	// The executor, and the order of pipelines.
 	{
 		name: "noguard", what: "A script is committed though a string that it has read has changed.",
-		edits: []edit{{"if t.mustCompare(e) {\n\t\t\ttxn.Compares", "if t.mustCompare(e) && e.Tree {\n\t\t\ttxn.Compares"}},
+		edits: []edit{{`if e.mustCompare() {`, `if e.mustCompare() && e.Tree {`}},
 		nets:  []net{{"TestSimRedisProgramsHold"}},
 	},
 	{
@@ -43,7 +43,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "uncheckedrun", what: "The executor reads with the rights of the node.",
-		edits: []edit{{`t.ctx, t.user, t.undo, t.written = ctx, user,`, `t.ctx, t.user, t.undo, t.written = ctx, access.System,`}},
+		edits: []edit{{`t.user = j.User`, `t.user = access.System`}},
 		nets:  []net{{"TestTheExecutorReadsNothingForAUserWhoMayOnlyWrite"}},
 	},
 	{
@@ -143,7 +143,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "jobunheard", what: "Workers that wait do not hear of a new job.",
-		edits: []edit{{`case op.QueueKind, op.LeaseKind:`, `case op.LeaseKind:`}},
+		edits: []edit{{`hasPages | Lasting, announce: wakeReaders`, `hasPages | Lasting`}},
 		nets:  []net{{"TestANewJobWakesThoseWhoWait"}},
 	},
 	{
@@ -211,7 +211,7 @@ var workFaults = []fault{
 	// Elements on their way to clients.
 	{
 		name: "poponly", what: "An element that was popped is nowhere but at the node, so it is lost if the node dies.",
-		edits: []edit{{`return compat.At(t.cluster.Map().FeatureLevel).Deliveries`, `return false && compat.At(t.cluster.Map().FeatureLevel).Deliveries`}},
+		edits: []edit{{`func (t *Tracker) Covers(keys ...[]byte) bool {`, `func (t *Tracker) Covers(keys ...[]byte) bool { return false;`}},
 		nets:  []net{{"TestSimElementsComeBackFromDeadNodes"}},
 	},
 	{

@@ -20,7 +20,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "skipcondition", what: "Every condition holds.",
-		edits: []edit{{`func (c Cond) holds(v recordReader, key []byte, rec Record, found bool) bool {`, `func (c Cond) holds(v recordReader, key []byte, rec Record, found bool) bool { return true`}},
+		edits: []edit{{`func (c Cond) Holds(v Reader, key []byte, rec Record, found bool) bool {`, `func (c Cond) Holds(v Reader, key []byte, rec Record, found bool) bool { return true`}},
 		nets:  []net{order, {"TestConditions"}},
 	},
 	{
@@ -30,12 +30,12 @@ var writeFaults = []fault{
 	},
 	{
 		name: "reuseversion", what: "Each key counts its own versions, and from 1 again after a delete.",
-		edits: []edit{{`version = rs.nextVersion(old.Slot)`, `rs.nextVersion(old.Slot); version = old.Version + 1`}},
+		edits: []edit{{`version = t.nextVersion(old.Slot)`, `t.nextVersion(old.Slot); version = old.Version + 1`}},
 		nets:  []net{order, {"TestStateScenarios"}},
 	},
 	{
 		name: "partialtxn", what: "The parts of a transaction are done without a rehearsal, those before the one that fails too.",
-		edits: []edit{{`if _, err := rehearse(rehearsal, ops); err != nil {`, `if _, err := rehearse(rehearsal, ops); err != nil && false {`}},
+		edits: []edit{{`if _, err := Rehearse(rehearsal, ops); err != nil {`, `if _, err := Rehearse(rehearsal, ops); err != nil && false {`}},
 		nets:  []net{order, {"TestAllOrNothing"}},
 	},
 	{
@@ -62,11 +62,11 @@ var writeFaults = []fault{
 	// Operations on many keys.
 	{
 		name: "halfbatch", what: "A batch stores the records that fit, and is refused for the others.",
-		edits: []edit{{`results, err := applyAll(s, writes, false)
+		edits: []edit{{`results, err := ApplyAll(s, writes, false)
 	if err != nil {
 		return Fail(err)
 	}
-	items := make([]Item, len(o.Pairs))`, `results := runTogether(s, writes, false)
+	items := make([]Item, len(o.Pairs))`, `results := RunTogether(s, writes, false)
 	for _, res := range results {
 		if res.Err != nil {
 			return res
@@ -94,7 +94,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "forgetsessions", what: "A restored snapshot has no sessions.",
-		edits: []edit{{`r.state.sessions.Add(x)`, `_ = x`}},
+		edits: []edit{{`r.state.Sessions().Add(x)`, `_ = x`}},
 		nets:  []net{order, {"TestRepeatsGetTheFirstAnswer"}},
 	},
 	{
@@ -110,12 +110,12 @@ var writeFaults = []fault{
 	// Transactions.
 	{
 		name: "ignorelocks", what: "A write does not see that a transaction has locked its key.",
-		edits: []edit{{`func (s *state) lockOn(o op.Op) *op.Error {`, `func (s *state) lockOn(o op.Op) *op.Error { return nil`}},
+		edits: []edit{{`func (p *prefixLockOps) lockedKeyOf(o op.Op) []byte {`, `func (p *prefixLockOps) lockedKeyOf(o op.Op) []byte { return nil`}},
 		nets:  []net{order, {"TestPreparedKeysAreLocked"}},
 	},
 	{
 		name: "halfvisible", what: "A linearizable read does not wait for a transaction that is prepared.",
-		edits: []edit{{`func (f *FSM) hidesKey(key []byte, awaited Awaited) bool {`, `func (f *FSM) hidesKey(key []byte, awaited Awaited) bool { return false;`}},
+		edits: []edit{{`func (f *Reads) hidesKey(key []byte, awaited Awaited) bool {`, `func (f *Reads) hidesKey(key []byte, awaited Awaited) bool { return false;`}},
 		nets:  []net{{"TestSimTransfersKeepTheTotal"}, {"TestPreparedKeysAreLocked"}},
 	},
 	{
@@ -135,12 +135,12 @@ var writeFaults = []fault{
 	},
 	{
 		name: "splitdecisions", what: "A group that was divided tells the participants of the other group's transactions for ever.",
-		edits: []edit{{`moved := owned.Open == 0 && owned.Gone.has(r.Attempt.Home)`, `moved := false && owned.Gone.has(r.Attempt.Home)`}},
+		edits: []edit{{`moved := owned.Open == 0 && owned.Gone.Has(r.Attempt.Home)`, `moved := false && owned.Gone.Has(r.Attempt.Home)`}},
 		nets:  []net{{"TestADividedGroupEndsWhatTheOtherCarriesOut"}},
 	},
 	{
 		name: "endedforgotten", what: "A home group forgets the outcome of a transaction when that has ended everywhere.",
-		edits: []edit{{`outcome, ended := s.txns.Outcome(id)`, `outcome, ended := op.Undecided, false`}},
+		edits: []edit{{`outcome, ended := t.Outcome(id)`, `outcome, ended := op.Undecided, false`}},
 		nets:  []net{{"TestTransactionsInAnyOrder", "TestEndedTransactionsAreRememberedAsLongAsClientsAsk"}},
 	},
 	{
@@ -152,13 +152,13 @@ var writeFaults = []fault{
 		name: "latecommit", what: "The home group commits an attempt after its deadline.",
 		edits: []edit{
 			{`case now > o.Attempt.Deadline:`, `case false:`},
-			{`if err := o.Attempt.timely(now); err != nil {`, `if err := o.Attempt.timely(now); err != nil && false {`},
+			{`if err := o.Attempt.Timely(now); err != nil {`, `if err := o.Attempt.Timely(now); err != nil && false {`},
 		},
 		nets: []net{{"TestStateScenarios"}},
 	},
 	{
 		name: "keepwatch", what: "A key that was watched while it was absent is created, and the watch does not notice.",
-		edits: []edit{{`case why == stored && old.Stamp == 0 && rs.attached.watches > 0:`, `case false:`}},
+		edits: []edit{{`, follower: &follower{beforeCreate: endWatch}`, ``}},
 		nets:  []net{{"TestAWatchEndsWhenSomethingIsCreated"}, {"TestAWatchedKeyThatWasAbsentHasToBeSoAllTheTime"}},
 	},
 }

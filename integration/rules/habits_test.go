@@ -81,7 +81,7 @@ func TestTheTableSaysAllAboutAnOperation(t *testing.T) {
 	parallelInRoot(t)
 	found := map[string]bool{}
 	for _, s := range sources(t) {
-		if s.isTest() || s.folder() == "internal/op" {
+		if s.isTest() || isOperations(s.folder()) {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {
@@ -95,7 +95,7 @@ func TestTheTableSaysAllAboutAnOperation(t *testing.T) {
 					if kind == nil {
 						continue
 					}
-					if pkg, _ := kind.X.(*ast.Ident); pkg == nil || pkg.Name != "op" {
+					if pkg, _ := kind.X.(*ast.Ident); pkg == nil || pkg.Name != "op" && !isOperations("internal/op/"+pkg.Name) {
 						continue
 					}
 					if found[s.name] = true; !slices.Contains(meetOperations, s.name) {
@@ -135,4 +135,9 @@ func TestNoPartHoldsTheWholeNode(t *testing.T) {
 			return true
 		})
 	}
+}
+
+func isOperations(folder string) bool {
+	subject, _ := strings.CutPrefix(folder, "internal/op/")
+	return folder == "internal/op" || slices.Contains(innerLayers["internal/op/"], subject)
 }

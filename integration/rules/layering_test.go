@@ -235,12 +235,12 @@ func testMayImport(folder, imported string) bool {
 
 // knowRaft are the folders that may import hashicorp/raft: the first one runs it, the others share
 // types with it. The simulations in integration forge its messages, and the model of touches its entries.
-var knowRaft = []string{"shard/internal/consensus", "shard/storage", "shard/storage/sharedlog", "shard/storage/internal/wal", "shard/storage/internal/checksum", "transport/peer", "raftfsm", "integration/released", "server/transfer/archive"}
+var knowRaft = []string{"shard/internal/consensus", "shard/storage", "shard/storage/sharedlog", "shard/storage/internal/wal", "shard/storage/internal/checksum", "transport/peer", "raftfsm", "raftfsm/internal/snapshot", "integration/released", "server/transfer/archive"}
 
 func TestOnlyConsensusKnowsRaft(t *testing.T) {
 	parallelInRoot(t)
 	for _, s := range sources(t) {
-		forges := (strings.HasPrefix(s.folder(), "integration/sim/") || s.folder() == "shard/internal/touches") && s.isTest()
+		forges := (strings.HasPrefix(s.folder(), "integration/sim/") || s.folder() == "shard/internal/touches" || strings.HasPrefix(s.folder(), "raftfsm/")) && s.isTest()
 		if slices.Contains(s.imports(), "github.com/hashicorp/raft") && !slices.Contains(knowRaft, s.folder()) && !forges {
 			t.Errorf("%s imports hashicorp/raft; shard/internal/consensus has what a node needs of it", s.name)
 		}

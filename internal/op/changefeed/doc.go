@@ -1,4 +1,4 @@
-// Package changefeed follows the change feed of one group. Each replica keeps its recent changes in memory (raftfsm/feed.go), and
+// Package changefeed follows the change feed of one group. Each replica keeps its recent changes in memory (raftfsm/internal/feed), and
 // [op.Follow] reads a page of them behind a cursor.
 //
 // [Follow] is the loop around that read:

@@ -82,7 +82,7 @@ func (v *View) Close() {
 	}
 }
 
-// Answer opens the view, runs a read, and closes it. It appends the short values to memory. It leaves long compressed ones to the caller,
+// Answer opens the view, and runs a read. It appends the short values to memory. It leaves long compressed ones to the caller,
 // unless postponed is nil. The error is that of a damaged value.
 func (v *View) Answer(s *Source, o op.Read, r Reading, memory *valuebuf.Buffer, postponed *Postponed) (res op.Result, damage error) {
 	if !txnop.IsUse(o) {
@@ -96,7 +96,6 @@ func (v *View) Answer(s *Source, o op.Read, r Reading, memory *valuebuf.Buffer, 
 		*postponed = v.decoding.postponed
 	}
 	memory.OwnAll(&res) // a value may lie in the workspace, which the next reader overwrites
-	v.Close()
 	return res, damage
 }
 
