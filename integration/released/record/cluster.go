@@ -43,7 +43,7 @@ func flagsOf(name, node string) []string {
 	switch name {
 	case "witness":
 		return []string{"--groups", "1", "--slots", "redis", fmt.Sprint("--witness=", node == released.Witness)}
-	case "bolt", "wal":
+	case "bolt":
 		return []string{"--groups", "3", "--replicas", "1", "--log", name}
 	}
 	return []string{"--groups", "3", "--replicas", "1", "--log", "shared"}
@@ -69,12 +69,11 @@ func (c *cluster) start(ctx context.Context, program, name string) {
 	time.Sleep(3 * time.Second) // until the cluster has formed
 	cfg := client.Config{Endpoints: endpoints, Read: client.Linearizable, SessionTTL: day}
 	c.client = must(client.New(ctx, cfg))
-	if c.level = must(c.client.Map(ctx)).FeatureLevel; c.level >= op.Users {
-		c.addUser(ctx, released.Admin, access.Grant{Read: true, Write: true}, "scan", "script", "protect", "admin")
-		time.Sleep(settle)
-		cfg.User, cfg.Secret = released.Admin, released.Secret
-		c.client = must(client.New(ctx, cfg))
-	}
+	c.level = must(c.client.Map(ctx)).FeatureLevel
+	c.addUser(ctx, released.Admin, access.Grant{Read: true, Write: true}, "scan", "script", "protect", "admin")
+	time.Sleep(settle)
+	cfg.User, cfg.Secret = released.Admin, released.Secret
+	c.client = must(client.New(ctx, cfg))
 }
 
 func (c *cluster) addUser(ctx context.Context, name string, grant access.Grant, may ...string) {
@@ -193,9 +192,8 @@ func (c *cluster) tear(ctx context.Context, prefix string, prepared, decided fun
 // request returns an HTTP request of the administrator to n1.
 func (c *cluster) request(ctx context.Context, method, path, body string, header http.Header) *http.Request {
 	r := must(http.NewRequestWithContext(ctx, method, "http://"+c.http+path, strings.NewReader(body)))
-	if r.Header = header; c.level >= op.Users {
-		r.SetBasicAuth(released.Admin, released.Secret)
-	}
+	r.Header = header
+	r.SetBasicAuth(released.Admin, released.Secret)
 	return r
 }
 
@@ -209,9 +207,7 @@ func (c *cluster) dial(id string) redisConn {
 	conn := must(net.Dial("tcp", c.nodes[id].RESP))
 	check(conn.SetDeadline(time.Now().Add(time.Minute)))
 	r := redisConn{conn, bufio.NewReader(conn)}
-	if c.level >= op.Users {
-		r.do("AUTH", released.Admin, released.Secret)
-	}
+	r.do("AUTH", released.Admin, released.Secret)
 	return r
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/integration/released"
 	"github.com/ringraft/ringraft/internal/auth/access"
-	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/queue"
 	"github.com/ringraft/ringraft/rule"
@@ -28,34 +27,20 @@ const (
 func (c *cluster) fill(ctx context.Context, part string) {
 	name := c.fillValues(ctx, part)
 	check(direct.Of(c.client).SetConfig(ctx, "max-value-bytes", fmt.Sprint(300_000+len(part))))
-	if c.level < op.Corrections {
-		check(direct.Of(c.client).SetConfig(ctx, "max-bytes", fmt.Sprint(64<<20+len(part))))
-		return
-	}
 	c.fillCollections(name)
 	c.fillCoordination(ctx, name)
 	c.fillQueues(ctx, name)
 	c.fillMeta(ctx, name, part)
-	if c.level >= op.DensePages {
-		c.fillRulesAndPages(ctx, name, part)
-	}
-	if c.level >= op.Archives {
-		c.fillPartsAndFlushes(name)
-		c.fillUndone(ctx, name)
-	}
-	if c.level >= op.Transfers {
-		c.fillCountersAndMessages(ctx, name, part)
-	}
-	if c.level >= op.Tenants {
-		c.fillTenants(ctx, name, part)
-		c.fillNamedSeries(name)
-	}
-	if c.level >= op.Compression {
-		c.fillCompressed(ctx, name)
-	}
+	c.fillRulesAndPages(ctx, name, part)
+	c.fillPartsAndFlushes(name)
+	c.fillUndone(ctx, name)
+	c.fillCountersAndMessages(ctx, name, part)
+	c.fillTenants(ctx, name, part)
+	c.fillNamedSeries(name)
+	c.fillCompressed(ctx, name)
 }
 
-// fillRulesAndPages writes what release 1.0.0 does not have: rules for memory and for users, packed leaves, and pages in the log.
+// fillRulesAndPages writes rules for memory and for users, packed leaves, and pages in the log.
 func (c *cluster) fillRulesAndPages(ctx context.Context, name, user string) {
 	check(c.client.SetRule(ctx, rule.Rule{Prefix: name + "cache:", Evict: "lfu", MaxBytes: 1 << 20}, false))
 	check(c.client.SetRule(ctx, rule.Rule{Prefix: name + "jobs:", Evict: "never", NoFlush: true}, false))
@@ -176,10 +161,6 @@ func (c *cluster) fillMeta(ctx context.Context, name, part string) {
 
 // churn makes records on n1 that last for moments, and calls meanwhile while they are there.
 func (c *cluster) churn(ctx context.Context, meanwhile func()) {
-	if c.level < op.Corrections {
-		meanwhile()
-		return
-	}
 	c.round++
 	name := fmt.Sprint("brief:", c.tag(ctx, "n1"), c.round, ":")
 	conn := c.dial("n1")
@@ -190,9 +171,7 @@ func (c *cluster) churn(ctx context.Context, meanwhile func()) {
 	for i := range 5 {
 		conn.do("DEL", fmt.Sprint(name, i))
 	}
-	if c.level >= op.Compression {
-		c.overfill(ctx, conn)
-	}
+	c.overfill(ctx, conn)
 	var contending sync.WaitGroup // nodes draw tickets, or leave receipts
 	for range 3 {
 		for _, id := range released.Nodes() {
@@ -210,8 +189,6 @@ func (c *cluster) churn(ctx context.Context, meanwhile func()) {
 	conn.do("LPOP", name+"list") // a delivery
 	conn.do("WATCH", name+"absent")
 	conn.do("DEL", name+"list") // a ghost
-	if c.level >= op.LoadLeases {
-		c.claimLoad(ctx, name+"loading")
-	}
+	c.claimLoad(ctx, name+"loading")
 	meanwhile()
 }

@@ -1,11 +1,12 @@
-// Command record lets the program of a release write the test data of package released. Run it in the repository's root:
+// Command record lets the program of a release write the test data of package released. The release must be 1.5.0 or later.
+// Run it in the repository's root:
 //
 //	mkdir /tmp/release && git archive COMMIT | tar -x -C /tmp/release && go build -C /tmp/release ./cmd/ringraft
 //	go run ./integration/released/record /tmp/release/ringraft integration/released/testdata/COMMIT shared bolt restoring witness backup export
 //
 // The names say what it records:
 //
-//	shared, bolt, wal   a cluster with that log. With shared, groups split before a snapshot. With bolt, the meta group has a snapshot
+//	shared, bolt        a cluster with that log. With shared, groups split before a snapshot. With bolt, the meta group has a snapshot
 //	restoring           a cluster in the middle of a restore
 //	witness             a cluster with a witness, Redis's slots and long values, and its archive and backup
 //	backup              a backup
@@ -79,13 +80,11 @@ func record(program, path string) {
 // recordCluster writes everything twice: before the snapshots, and after them.
 func recordCluster(ctx context.Context, c *cluster, path string) {
 	bolt := filepath.Base(path) == "bolt"
-	split := !bolt && c.level >= op.Splits
 	c.fill(ctx, "snapshot")
 	if bolt { // the long log takes least room there
 		c.snapshotMeta(ctx)
 		c.fill(ctx, "again") // some records have expired meanwhile
-	}
-	if split {
+	} else {
 		c.split(ctx)
 	}
 	want := released.LogKindsAt(c.level)
@@ -95,13 +94,7 @@ func recordCluster(ctx context.Context, c *cluster, path string) {
 	})
 	c.fill(ctx, "log")
 	c.churn(ctx, func() {})
-	// The new leader writes a record of the kind term. From Compact on, a split ends with snapshots, which would empty the logs.
-	if (split || c.level >= op.DensePages) && c.level < op.Compact {
-		c.split(ctx)
-	}
-	if c.level >= op.Backups {
-		must(direct.Of(c.client).Save(ctx)) // in release 1.0.0, so does this
-	}
+	must(direct.Of(c.client).Save(ctx))
 	time.Sleep(3 * time.Second) // until transactions have ended, and elements are delivered
 	saveView(ctx, c, path)
 	status := must(direct.Of(c.client).Status(ctx))
@@ -113,9 +106,7 @@ func recordCluster(ctx context.Context, c *cluster, path string) {
 
 func recordRestore(ctx context.Context, c *cluster, path string) {
 	c.fillValues(ctx, "replaced")
-	if c.level >= op.Compact { // a restore is only in the log
-		c.snapshotAll()
-	}
+	c.snapshotAll() // a restore is only in the log
 	id := must(direct.Of(c.client).BeginRestore(ctx))
 	refill := func(part string, version uint64) {
 		for _, node := range released.Nodes() {
