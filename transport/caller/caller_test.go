@@ -43,7 +43,7 @@ func TestAFenceNeedsTheRightToReadItsLock(t *testing.T) {
 	text, secret := access.NewSecret()
 	users, rights := access.NewDirectory(), access.Rights{Grants: []access.Grant{{Prefix: "own", Read: true, Write: true}}}
 	users.Set([]access.Account{{Name: "u", Secrets: []access.Secret{secret}, Rights: rights}})
-	user, err := users.Login("u", text)
+	user, err := users.LoginFrom(t.Context(), "", "u", text)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,7 @@ func TestSimVerifiersOutliveAllButARestartOfAllNodes(t *testing.T) {
 		}
 		c.WaitReady()
 		wantVerifiers("a restart of all nodes", false)
-		if _, err := c.Nodes["n2"].Node.Users().Login("ops", "password"); err != nil {
+		if _, err := c.Nodes["n2"].Node.Users().LoginFrom(t.Context(), "", "ops", "password"); err != nil {
 			t.Fatal(err)
 		}
 		wantVerifiers("a login", true)

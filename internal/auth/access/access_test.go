@@ -31,18 +31,18 @@ func TestOnlyTheRightSecretLogsIn(t *testing.T) {
 		{"shop", first, true}, {"shop", password, true}, {"shop", password, true}, {"shop", second, false}, {"shop", "", false},
 		{"shop", password + " ", false}, {"off", first, false}, {"nobody", first, false}, {"nobody", password, false}, {"", "", false},
 	} {
-		u, err := d.Login(tt.name, tt.secret)
+		u, err := d.LoginFrom(t.Context(), "", tt.name, tt.secret)
 		if (err == nil) != tt.right || err == nil && u.Name() != tt.name || err != nil && !errors.Is(err, ErrLogin) {
 			t.Errorf("%s with %.8q…: %v, want allowed %v", tt.name, tt.secret, err, tt.right)
 		}
 	}
-	u, _ := d.Login("shop", first)
+	u, _ := d.LoginFrom(t.Context(), "", "shop", first)
 	shop.Secrets, shop.May = []Secret{other}, Admin
 	d.Set([]Account{shop})
-	if _, err := d.Login("shop", first); err == nil {
+	if _, err := d.LoginFrom(t.Context(), "", "shop", first); err == nil {
 		t.Error("an old secret is still valid")
 	}
-	if _, err := d.Login("shop", password); err == nil {
+	if _, err := d.LoginFrom(t.Context(), "", "shop", password); err == nil {
 		t.Error("an old password is still valid")
 	}
 	if !u.MayAll() {

@@ -15,11 +15,6 @@ var (
 	ErrBusy = login.ErrBusy
 )
 
-// Login is [Directory.LoginFrom] for a client without an address.
-func (d *Directory) Login(name, secret string) (*User, error) {
-	return d.LoginFrom(context.Background(), "", name, secret)
-}
-
 // LoginFrom returns the user with a name and a secret. It waits if there were many guesses at that user from the host of address, the
 // client's HOST:PORT. The error is ErrLogin or ErrBusy.
 func (d *Directory) LoginFrom(ctx context.Context, address, name, secret string) (*User, error) {

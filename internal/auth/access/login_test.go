@@ -27,7 +27,7 @@ func busyDirectory(t *testing.T) (*Directory, Account) {
 
 func wantLogin(t *testing.T, d *Directory, password string, want error) {
 	t.Helper()
-	if _, err := d.Login("shop", password); !errors.Is(err, want) {
+	if _, err := d.LoginFrom(t.Context(), "", "shop", password); !errors.Is(err, want) {
 		t.Errorf("login with %q: %v, want %v", password, err, want)
 	}
 }

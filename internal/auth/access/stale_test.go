@@ -34,7 +34,7 @@ func TestLoginsAtAStaleDirectory(t *testing.T) {
 					d.Set(with(next))
 					d.MarkCurrent()
 				})
-				u, err := d.Login("app", c.secret)
+				u, err := d.LoginFrom(t.Context(), "", "app", c.secret)
 				time.Sleep(2 * time.Hour)
 				d.Set(with(old)) // a later change ends no login
 				if errors.Is(err, ErrLogin) != c.refused || u.Removed() != c.ended {

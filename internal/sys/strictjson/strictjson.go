@@ -39,21 +39,19 @@ func (e *FieldError) Error() string {
 	return e.Field + " " + e.Reason
 }
 
-// Decode fills v from text. v points to a structure of strings, bytes (base64 in the document),
-// whole numbers, booleans, types with UnmarshalText, structures, lists of these, and pointers to them. The tag "form" of a
-// field describes its value for error messages. The error is a [SyntaxError] or a [FieldError].
-// Names of fields may have any letter case. A field that is null counts as left out.
-func Decode(text []byte, v any) error { return DecodeWithin(text, v, nil) }
-
 // ErrNoRoom means that memory for a list was refused.
 var ErrNoRoom = errors.New("there is no memory for the lists of the document")
 
-// DecodeWithin is Decode for a server. Long lists take far more memory than their text, so it asks room for those bytes.
+// DecodeWithin fills v from text. v points to a structure of strings, bytes (base64 in the document),
+// whole numbers, booleans, types with UnmarshalText, structures, lists of these, and pointers to them. The tag "form" of a
+// field describes its value for error messages. The error is a [SyntaxError] or a [FieldError].
+// Names of fields may have any letter case. A field that is null counts as left out.
+// Long lists take far more memory than their text, so it asks room for those bytes. room may be nil.
 func DecodeWithin(text []byte, v any, room func(bytes int) bool) error {
 	return decode(decoder{text: text, room: room}, v)
 }
 
-// DecodeFile is Decode for what a script has written. There a null is often a variable that was not set. So it refuses null
+// DecodeFile is DecodeWithin for what a script has written. There a null is often a variable that was not set. So it refuses null
 // for fields with the tag null:"refused", whose default would change what happens. And it takes 5.0 for 5.
 func DecodeFile(text []byte, v any) error { return decode(decoder{text: text, inFile: true}, v) }
 

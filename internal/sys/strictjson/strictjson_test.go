@@ -33,7 +33,7 @@ func TestWhatIsTaken(t *testing.T) {
 		`{"ttl":"30s","list":[],"data":""}`, `{"te\u0078t":"\"\/\n"}`, `{"Text":"a","LIST":[{"Ttl":"1s"}]}`,
 	} {
 		var got, want document
-		if err := strictjson.Decode([]byte(good), &got); err != nil {
+		if err := decode([]byte(good), &got); err != nil {
 			t.Errorf("%s: %v", good, err)
 		}
 		if err := json.Unmarshal([]byte(good), &want); err != nil {
@@ -55,7 +55,7 @@ func TestWhatIsWrongIsNamed(t *testing.T) {
 		`{"text":"\x"}`: "invalid escape", `{"text":"\u12"}`: "invalid escape", "{\"text\":\"a\nb\"}": "byte 11", `{"text":"`: "too early", `{"text":"\`: "too early",
 		`{"on":truth}`: "byte 7", `{"delta":01}`: "byte 10", `{"delta":-}`: "byte 10", `{"text":nul}`: "byte 9",
 	} {
-		err := strictjson.Decode([]byte(text), new(document))
+		err := decode([]byte(text), new(document))
 		var syntax *strictjson.SyntaxError
 		if !errors.As(err, &syntax) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want %q, of syntax", text, err, want)
@@ -84,7 +84,7 @@ func TestWhatIsWrongIsNamed(t *testing.T) {
 		`{"text":"\ud83d\n"}`:                {"text", "has half a surrogate pair, which stands for no character"},
 		`{"list":[{}` + strings.Repeat(",{}", strictjson.MaxList) + "]}": {"list", "has more than 200000 elements"},
 	} {
-		err := strictjson.Decode([]byte(text), new(document))
+		err := decode([]byte(text), new(document))
 		var wrong *strictjson.FieldError
 		if !errors.As(err, &wrong) || !reflect.DeepEqual(*wrong, want) {
 			t.Errorf("%.80s: %v; want %+v", text, err, want)
@@ -102,11 +102,11 @@ func TestReadingEndsAtTheFirstFault(t *testing.T) {
 		"long list":     `{"list":[` + strings.Repeat("{},", strictjson.MaxList) + "{}\x01",
 	} {
 		var wrong *strictjson.FieldError
-		if err := strictjson.Decode([]byte(text), new(document)); !errors.As(err, &wrong) {
+		if err := decode([]byte(text), new(document)); !errors.As(err, &wrong) {
 			t.Errorf("%s: %v; want an error of the field, since what follows is never read", name, err)
 		}
 	}
-	if err := strictjson.Decode([]byte(strings.Repeat(`{"list":[`, 1e6)), new(document)); err == nil || !strings.Contains(err.Error(), "within each other") {
+	if err := decode([]byte(strings.Repeat(`{"list":[`, 1e6)), new(document)); err == nil || !strings.Contains(err.Error(), "within each other") {
 		t.Errorf("nested a million times: %v", err)
 	}
 }
@@ -122,7 +122,7 @@ func FuzzDecode(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var doc, same, again document
-		if strictjson.Decode(text, &doc) != nil {
+		if decode(text, &doc) != nil {
 			return
 		}
 		if err := json.Unmarshal(text, &same); err != nil {
@@ -132,7 +132,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := strictjson.Decode(b, &again); err != nil {
+		if err := decode(b, &again); err != nil {
 			t.Fatalf("%s: %v", b, err)
 		}
 		if c, _ := json.Marshal(again); !bytes.Equal(bytes.ReplaceAll(b, []byte(":[]"), []byte(":null")), bytes.ReplaceAll(c, []byte(":[]"), []byte(":null"))) {
@@ -156,3 +156,5 @@ func TestLongListsAskForRoom(t *testing.T) {
 		t.Errorf("a file: %v, %d elements", err, len(file.List))
 	}
 }
+
+func decode(text []byte, v any) error { return strictjson.DecodeWithin(text, v, nil) }
