@@ -109,8 +109,6 @@ type relay struct {
 	to   string
 }
 
-func (r relay) SlotHash() (op.Hash, bool) { return r.from.shard.Front().SlotHash() }
-
 func (r relay) Serve(req op.Request, reply op.Replier) {
 	if r.to == r.from.cfg.ID {
 		r.from.shard.Front().Serve(req, reply)

@@ -333,13 +333,6 @@ func (c *Conn) fail(reason error) {
 // Done is closed when the connection has ended, for whatever reason.
 func (c *Conn) Done() <-chan struct{} { return c.done }
 
-// Err returns why the connection has ended, or nil if it has not.
-func (c *Conn) Err() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.err
-}
-
 // Pending returns how many requests are queued, or sent without an answer. A request whose caller
 // has given up counts until its answer arrives.
 func (c *Conn) Pending() int { return int(c.pending.Load()) }

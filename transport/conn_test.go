@@ -328,3 +328,10 @@ func TestConnCloses(t *testing.T) {
 		t.Errorf("Do after Close: %v, want %v", err, op.ErrUnavailable)
 	}
 }
+
+// Err returns why the connection has ended, or nil if it has not.
+func (c *Conn) Err() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.err
+}

@@ -20,22 +20,27 @@ const (
 	lookupBytes = 48 << 10
 )
 
+// Looker is a [Handler] that answers simple reads at once. A lookup has the slot of its key, so it needs the hash of the cluster.
+type Looker interface {
+	op.Looker
+	SlotHash() (hash op.Hash, known bool)
+}
+
 // lookups are requests of one connection that the handler answers at once. Its memory is reused.
 type lookups struct {
-	handler  op.Looker
-	slotHash func() (hash op.Hash, known bool) // of the handler
-	asked    []op.Lookup
-	frames   []lookupFrame
-	out      []byte // frames of answers, from start on
-	start    int
-	last     int // size of the answers to the last burst
-	answer   func(i int, res *op.Result) (more bool)
-	usage    *usage.Counts
-	reads    *reqlog.Sampler
-	log      *reqlog.Log
-	bursts   int
-	account  *budget.Account
-	skipped  bool // the last read has no memory for its answer. The usual way waits for that
+	handler Looker
+	asked   []op.Lookup
+	frames  []lookupFrame
+	out     []byte // frames of answers, from start on
+	start   int
+	last    int // size of the answers to the last burst
+	answer  func(i int, res *op.Result) (more bool)
+	usage   *usage.Counts
+	reads   *reqlog.Sampler
+	log     *reqlog.Log
+	bursts  int
+	account *budget.Account
+	skipped bool // the last read has no memory for its answer. The usual way waits for that
 }
 
 // lookupFrame is the frame of a simple read.
@@ -44,16 +49,15 @@ type lookupFrame struct {
 	end int // end of the frame, in the bytes from the client
 }
 
-func newLookups(handler op.Looker, counts *usage.Counts, log *reqlog.Log, reads *reqlog.Sampler) *lookups {
+func newLookups(handler Looker, counts *usage.Counts, log *reqlog.Log, reads *reqlog.Sampler) *lookups {
 	l := &lookups{
-		handler:  handler,
-		slotHash: slotHashOf(handler),
-		usage:    counts,
-		reads:    reads,
-		log:      log,
-		bursts:   rand.IntN(usage.Measured),
-		asked:    make([]op.Lookup, 0, lookupsAtOnce),
-		frames:   make([]lookupFrame, 0, lookupsAtOnce),
+		handler: handler,
+		usage:   counts,
+		reads:   reads,
+		log:     log,
+		bursts:  rand.IntN(usage.Measured),
+		asked:   make([]op.Lookup, 0, lookupsAtOnce),
+		frames:  make([]lookupFrame, 0, lookupsAtOnce),
 	}
 	l.answer = l.append
 	return l
@@ -63,7 +67,7 @@ func newLookups(handler op.Looker, counts *usage.Counts, log *reqlog.Log, reads 
 // ignores broken frames: the normal reader reports them.
 func (l *lookups) gather(b []byte, user *access.User) bool {
 	l.asked, l.frames = reuse.Empty(l.asked), reuse.Empty(l.frames)
-	hash, known := l.slotHash()
+	hash, known := l.handler.SlotHash()
 	for at := 0; known && len(l.asked) < lookupsAtOnce; {
 		id, body, size, ok := parseRequest(b[at:])
 		if !ok {

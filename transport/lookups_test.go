@@ -23,6 +23,8 @@ type looker struct {
 	res            op.Result
 }
 
+func (h *looker) SlotHash() (op.Hash, bool) { return op.XXHash, true }
+
 func (h *looker) Serve(req op.Request, reply op.Replier) {
 	h.served.Add(1)
 	echo(req, reply)

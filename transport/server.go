@@ -17,8 +17,7 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/usage"
 )
 
-// Handler answers requests. It may also be an [op.Looker].
-// Unless its cluster has [op.XXHash], it needs the method SlotHash() (hash op.Hash, known bool).
+// Handler answers requests. It may also be a [Looker].
 type Handler interface {
 	// Serve takes a request. It must not block. It calls reply once, at any time and from any
 	// goroutine. The requests of one connection come one after another, in their order. Requests of
@@ -168,11 +167,3 @@ func (s *Server) Usage(yield func(operation string, counts *usage.Counts) bool) 
 
 // Clients returns the number of open connections.
 func (s *Server) Clients() int { return len(s.Open()) }
-
-// slotHashOf returns the method SlotHash of a [Handler], or its default.
-func slotHashOf(handler op.Looker) func() (hash op.Hash, known bool) {
-	if hashed, ok := handler.(interface{ SlotHash() (op.Hash, bool) }); ok {
-		return hashed.SlotHash
-	}
-	return func() (op.Hash, bool) { return op.XXHash, true }
-}

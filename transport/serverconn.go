@@ -82,7 +82,7 @@ func newServerConn(s *Server, conn net.Conn) *serverConn {
 	part := budget.Part{Account: c.account}
 	c.memory, c.out = part, stream.Outbox{Memory: part, Pieces: &s.pieces}
 	c.frames = frameReader{stream.Reader{Src: c.origin, Arm: c.arm, Memory: part, Claim: c.claimOf}, kindRequest, kindRequest}
-	if looker, ok := cfg.Handler.(op.Looker); ok {
+	if looker, ok := cfg.Handler.(Looker); ok {
 		c.lookups = newLookups(looker, s.usage[op.CodeGet], cfg.Requests, &c.samples.Reads)
 		c.lookups.account = c.account
 	}

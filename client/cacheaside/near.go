@@ -69,7 +69,7 @@ func (c *Cluster) StartNear(cfg NearConfig) *Near {
 	c.nears.add(n)
 	go func() {
 		defer close(n.ended)
-		feed := caller.Patience{Deaf: cfg.MaxAge, User: c.User, Prefix: cfg.Prefix, KeysOnly: true}
+		feed := caller.Patience{Deaf: cfg.MaxAge, User: c.User, Prefix: cfg.Prefix}
 		c.Caller.Listen(ctx, feed, nearListener{n}, func() { close(n.ready) })
 	}()
 	return n

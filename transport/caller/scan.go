@@ -16,18 +16,9 @@ func CursorText(at []byte) string { return base64.RawURLEncoding.EncodeToString(
 // ScanRange returns where a scan for a prefix begins and ends: the cursor, decoded from its text,
 // and the last slot. If the prefix has a whole hash tag, all its keys are in the slot of the tag.
 func (c *Caller) ScanRange(prefix, cursor string) (at []byte, last uint16, err *op.Error) {
-	return scanRange(c.Map().Hash, prefix, cursor)
-}
-
-// ScanRange is [Caller.ScanRange] for a cluster with [op.XXHash].
-func ScanRange(prefix, cursor string) (at []byte, last uint16, err *op.Error) {
-	return scanRange(op.XXHash, prefix, cursor)
-}
-
-func scanRange(hash op.Hash, prefix, cursor string) (at []byte, last uint16, err *op.Error) {
 	first, last := uint16(0), uint16(op.Slots-1)
 	if _, tag, open := strings.Cut(prefix, "{"); open && strings.IndexByte(tag, '}') > 0 {
-		first = hash.SlotOf([]byte(prefix))
+		first = c.Map().SlotOf([]byte(prefix))
 		last = first
 	}
 	if cursor == "" {

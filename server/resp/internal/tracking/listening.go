@@ -148,7 +148,7 @@ func (l *listening) startFeedLocked(group, since uint64) *feed {
 		since = 0
 	}
 	x.followers.Go(func() {
-		x.cluster.ListenTo(f.ctx, caller.Patience{Deaf: maxDeaf, User: access.System, KeysOnly: true}, f, group, since, l.heeded.Load)
+		x.cluster.ListenTo(f.ctx, caller.Patience{Deaf: maxDeaf, User: access.System}, f, group, since, l.heeded.Load)
 	})
 	return f
 }
