@@ -42,7 +42,7 @@ func (d *diagnosis) checkClocks(m placement.Map, answers []clusterop.NodeStatus)
 		return apart + ": synchronize them with NTP"
 	}
 	if slow.Clock.Step == 0 {
-		return d.checkGroupTimes(m, timed)
+		return d.checkGroupTimes(timed)
 	}
 	d.add(ClocksDiffer, noGroup, slow.Node)
 	sentence = "the cluster's time is " + aheadOrBehind(-slow.Clock.Step) + " the clocks of its nodes: "
@@ -50,7 +50,7 @@ func (d *diagnosis) checkClocks(m placement.Map, answers []clusterop.NodeStatus)
 }
 
 // checkGroupTimes names the group that is furthest ahead of cluster time, if any is.
-func (d *diagnosis) checkGroupTimes(m placement.Map, answers []clusterop.NodeStatus) (sentence string) {
+func (d *diagnosis) checkGroupTimes(answers []clusterop.NodeStatus) (sentence string) {
 	var most int64
 	var leader string
 	for _, s := range answers {

@@ -7,6 +7,7 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // healthyCluster is a cluster of n1 to n3 with groups 1 and 2, which n1 leads, and in which all is well.
@@ -49,7 +50,7 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"one node is down": {func(n []clusterop.NodeStatus) { down(&n[1]) }, []string{
 			"degraded: n2 does not answer; start it again",
 		}},
-		"a group elects": {func(n []clusterop.NodeStatus) { n[0].Replicas[2].Role = RoleCandidate }, []string{
+		"a group elects": {func(n []clusterop.NodeStatus) { n[0].Replicas[2].Role = consensus.Candidate }, []string{
 			"unavailable: group 2 has no leader: an election takes a second; if it lasts, read the logs of ",
 		}},
 		"all disks are full": {func(n []clusterop.NodeStatus) {
@@ -63,7 +64,7 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"a node is stopping": {func(n []clusterop.NodeStatus) { n[1].State = StateDraining }, []string{
 			"degraded: n2 is stopping: stop no other node until it is back",
 		}},
-		"a follower does not hear its leader": {func(n []clusterop.NodeStatus) { n[1].Replicas[1].Role = RoleCandidate }, []string{
+		"a follower does not hear its leader": {func(n []clusterop.NodeStatus) { n[1].Replicas[1].Role = consensus.Candidate }, []string{
 			"degraded: n2 has not caught up with group 1 yet: stop no other node",
 		}},
 		"a node does not know of its replica": {func(n []clusterop.NodeStatus) {

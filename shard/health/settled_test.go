@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // TestSettledMeansThatNothingMovesSoon.
@@ -41,7 +42,7 @@ func TestSettledMeansThatNothingMovesSoon(t *testing.T) {
 			m.Nodes = append(m.Nodes, placement.Node{ID: "n4", State: placement.Leaving})
 		}, true},
 		"a node lacks the newest map":    {func(_ *placement.Map, n []clusterop.NodeStatus) { n[1].Replicas[0].Applied-- }, false},
-		"nobody can tell the newest map": {func(_ *placement.Map, n []clusterop.NodeStatus) { n[0].Replicas[0].Role = RoleCandidate }, false},
+		"nobody can tell the newest map": {func(_ *placement.Map, n []clusterop.NodeStatus) { n[0].Replicas[0].Role = consensus.Candidate }, false},
 	} {
 		m, nodes := healthyCluster(t)
 		test.change(&m, nodes)

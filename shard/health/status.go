@@ -16,7 +16,6 @@ const (
 	RoleLeader      = consensus.Leader
 	RoleFollower    = consensus.Follower
 	RoleReader      = "reader" // it never votes nor leads
-	RoleCandidate   = consensus.Candidate
 	RoleQuarantined = "quarantined"
 	RoleOutdated    = "outdated" // it is in quarantine since its last writes may be missing
 	RoleStarting    = "starting"

@@ -145,9 +145,6 @@ func (d *Dir) KeepSpare(bytes int64) {
 	}
 }
 
-// SpareBytes is [sharedlog.Log.SpareBytes]. They are a part of Free.
-func (d *Dir) SpareBytes() int64 { return d.space.spareBytes() }
-
 // Free is as for [Dir]. There is no disk.
 func (m *Memory) Free() (bytes int64, known bool) { return 0, false }
 

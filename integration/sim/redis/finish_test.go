@@ -125,22 +125,6 @@ func TestSimNoReadFallsBetweenDecideAndFinish(t *testing.T) {
 	})
 }
 
-func TestSimAwaitFinishedCoversAllGroups(t *testing.T) {
-	t.Parallel()
-	inRoundsCluster(t, 3, func(t *testing.T, c *roundsCluster) {
-		c.connect("n1").want(c.same(1), inMulti(c.each("INCR %s")...)...)
-		indexes := c.Nodes["n1"].Node.Replicas().AwaitFinished(t.Context())
-		if locks := c.lockedKeys("n1"); locks != 0 || len(indexes) != 3 {
-			t.Errorf("%d keys are locked, and the indexes are %v", locks, indexes)
-		}
-		for group, index := range indexes {
-			if applied := c.Nodes["n1"].Node.Replicas().Applied(group); index != applied {
-				t.Errorf("group %d: index %d, want %d", group, index, applied)
-			}
-		}
-	})
-}
-
 func TestSimABackupHasATransactionBeforeItsFinish(t *testing.T) {
 	t.Parallel()
 	inRoundsCluster(t, 3, func(t *testing.T, c *roundsCluster) {

@@ -12,7 +12,6 @@ import (
 	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/heaplimit"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
@@ -22,7 +21,6 @@ type Config struct {
 	Context    context.Context // ends with the node
 	Peers      *peercall.Client
 	Background *tasks.Group
-	Map        func() *placement.Map
 	Leader     func(group uint64) (node string, leadership context.Context)
 	Serve      func(op.Request, op.Replier) // on this node
 	MaxWaits   int64                        // how many forwarded reads may wait for a change

@@ -10,10 +10,8 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/internal/timing"
 )
@@ -122,13 +120,11 @@ func (p *batchPeers) Call(ctx context.Context, _ string, request []byte) ([]byte
 }
 
 func forwarderOver(t *testing.T, network peercall.Network) *Forwarder {
-	m := &placement.Map{FeatureLevel: compat.Newest}
 	peers := peercall.New(peercall.Config{Clock: func() int64 { return 0 }})
 	peers.Connect(network)
 	return New(Config{
 		Context: t.Context(), Peers: peers, Background: new(tasks.Group),
 		Leader: func(uint64) (string, context.Context) { return "", t.Context() },
-		Map:    func() *placement.Map { return m },
 	})
 }
 

@@ -77,10 +77,10 @@ func (l localFollowers) Forward(ctx context.Context, groups []uint64, o txnop.Tx
 	return l.forward(ctx, leader, op.Request{Op: o}), true
 }
 
-func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared op.GroupIndex) (applied uint64, finished bool) {
+func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared op.GroupIndex) (finished bool) {
 	g := l.group(prepared.Group)
 	if g == nil {
-		return 0, false
+		return false
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -89,11 +89,10 @@ func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared 
 		r.NoteReader()
 	}
 	if err := g.FSM.Wait(ctx, prepared.Index); err != nil {
-		return g.FSM.Shown(), false
+		return false
 	}
 	_ = g.FSM.Txns().AwaitFinished(ctx) // it also waits for other attempts
-	finished = !g.FSM.Txns().Prepared(a)
-	return g.FSM.Shown(), finished
+	return !g.FSM.Txns().Prepared(a)
 }
 
 type localLeaders struct {

@@ -2,8 +2,6 @@ package txn
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"sync"
 
 	"github.com/ringraft/ringraft/internal/op"
@@ -21,29 +19,23 @@ func nameOf(a op.Attempt) attemptName { return attemptName{[op.TxnIDSize]byte(a.
 
 // acknowledged has the transactions of a coordinator between their reply and the answers to Finish.
 type acknowledged struct {
-	mu       sync.RWMutex
-	pending  map[attemptName]chan struct{} // each is closed when it is removed
-	finished map[uint64]uint64             // by group: the index that shows all removed transactions
+	mu      sync.RWMutex
+	pending map[attemptName]bool
 }
 
 func newAcknowledged() *acknowledged {
-	return &acknowledged{pending: map[attemptName]chan struct{}{}, finished: map[uint64]uint64{}}
+	return &acknowledged{pending: map[attemptName]bool{}}
 }
 
-// add returns the function that removes the attempt again. That takes the indexes at which the groups show it.
-func (all *acknowledged) add(a op.Attempt) (remove func([]op.GroupIndex)) {
-	removed := make(chan struct{})
+// add returns the function that removes the attempt again.
+func (all *acknowledged) add(a op.Attempt) (remove func()) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	all.pending[nameOf(a)] = removed
-	return func(indexes []op.GroupIndex) {
+	all.pending[nameOf(a)] = true
+	return func() {
 		all.mu.Lock()
 		defer all.mu.Unlock()
-		for _, at := range indexes {
-			all.finished[at.Group] = max(all.finished[at.Group], at.Index)
-		}
 		delete(all.pending, nameOf(a))
-		close(removed)
 	}
 }
 
@@ -51,24 +43,7 @@ func (all *acknowledged) add(a op.Attempt) (remove func([]op.GroupIndex)) {
 func (c *Coordinator) Acknowledged(a op.Attempt) bool {
 	c.acknowledged.mu.RLock()
 	defer c.acknowledged.mu.RUnlock()
-	return c.acknowledged.pending[nameOf(a)] != nil
-}
-
-// AwaitFinished waits until the transactions acknowledged so far have finished, or ctx ends. It returns the indexes that show them, by group.
-func (c *Coordinator) AwaitFinished(ctx context.Context) map[uint64]uint64 {
-	all := c.acknowledged
-	all.mu.RLock()
-	pending := slices.Collect(maps.Values(all.pending))
-	all.mu.RUnlock()
-	for _, removed := range pending {
-		select {
-		case <-removed:
-		case <-ctx.Done():
-		}
-	}
-	all.mu.RLock()
-	defer all.mu.RUnlock()
-	return maps.Clone(all.finished)
+	return c.acknowledged.pending[nameOf(a)]
 }
 
 // acknowledge returns the answer to a committed transaction, and finishes it in the background. For a participant, the answer has the
@@ -84,7 +59,7 @@ func (t *transaction) acknowledge(ctx context.Context) op.Result {
 		if t.finish(ctx, true) {
 			t.end(ctx)
 		}
-		remove(t.indexes)
+		remove()
 	})
 	return answer
 }

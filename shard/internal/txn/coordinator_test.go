@@ -147,8 +147,8 @@ func (l failingLeader) Forward(context.Context, []uint64, txnop.Txn) (op.Result,
 	return l.answer, true
 }
 
-func (failingLeader) AwaitFinish(context.Context, op.Attempt, op.GroupIndex) (uint64, bool) {
-	return 0, false
+func (failingLeader) AwaitFinish(context.Context, op.Attempt, op.GroupIndex) bool {
+	return false
 }
 
 // TestAFollowerFinishesButDoesNotEndWhatItsLeaderHasCommitted. After a split, the leader may have prepared more parts than the follower knows.

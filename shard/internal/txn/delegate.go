@@ -16,9 +16,9 @@ import (
 type Followers interface {
 	// Forward sends o to the other node that leads all the groups. It returns false, and sends nothing, if there is no such node.
 	Forward(ctx context.Context, groups []uint64, o txnop.Txn) (res op.Result, sent bool)
-	// AwaitFinish waits until a replica has applied an index and has finished its part in an attempt. It returns the index that the replica
-	// has applied. finished is false if ctx ends before that, or if the group gets another leader.
-	AwaitFinish(ctx context.Context, a op.Attempt, prepared op.GroupIndex) (applied uint64, finished bool)
+	// AwaitFinish waits until a replica has applied an index and has finished its part in an attempt. finished is false if ctx ends
+	// before that, or if the group gets another leader.
+	AwaitFinish(ctx context.Context, a op.Attempt, prepared op.GroupIndex) (finished bool)
 }
 
 // delegate returns false if this node must coordinate.
@@ -85,16 +85,16 @@ func (t *transaction) followFinish(ctx context.Context, followers Followers, det
 		if !finished { // the other node may have failed. New leaders would wait for the deadline, because this node is alive
 			t.finishForLeader(ctx, true)
 		}
-		remove(append(indexes, t.indexes...))
+		remove()
 	})
 }
 
-// awaitFinish raises the indexes to those that the replicas here have applied.
+// awaitFinish reports whether the replicas here have finished the attempt in time.
 func (t *transaction) awaitFinish(ctx context.Context, followers Followers, indexes []op.GroupIndex) (finished bool) {
 	ctx, cancel := context.WithTimeout(ctx, consensus.CallTimeout)
 	defer cancel()
-	for i, at := range indexes {
-		indexes[i].Index, finished = followers.AwaitFinish(ctx, t.attempt, at)
+	for _, at := range indexes {
+		finished = followers.AwaitFinish(ctx, t.attempt, at)
 		if !finished {
 			return false
 		}
