@@ -50,7 +50,7 @@ func TestMemoryFollowsTheItems(t *testing.T) {
 		t.Helper()
 		f := c.Footprint()
 		t.Logf("%-28s %8d items, used %5.1f MiB, held %5.1f MiB, %.3f times as much; %.2f moves per item so far",
-			when, c.Len(), float64(f.Used)/(1<<20), float64(f.Held)/(1<<20), float64(f.Held)/float64(f.Used), float64(f.Moved)/float64(c.Stamp()))
+			when, c.Len(), float64(f.Used)/(1<<20), float64(f.Held)/(1<<20), float64(f.Held)/float64(f.Used), float64(c.moved)/float64(c.Stamp()))
 		if bound := f.Used + f.Used/8 + slack(c); f.Held > bound {
 			t.Errorf("%s: %d bytes are held for %d used, want %d at most", when, f.Held, f.Used, bound)
 		}

@@ -447,7 +447,7 @@ func TestCacheIsItsModel(t *testing.T) {
 			},
 			"restore": func(t *rapid.T) {
 				items := rapid.Permutation(snapshot(c)).Draw(t, "items")
-				restored, err := RestoreClassified(c.Stamp(), m.by, c.Unclassified(), whole(items))
+				restored, err := RestoreIn(nil, c.Stamp(), m.by, c.Unclassified(), whole(items))
 				if err != nil {
 					t.Fatalf("Restore: %v", err)
 				}

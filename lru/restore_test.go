@@ -30,7 +30,7 @@ func TestRestoreRefuses(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.behaviour, func(t *testing.T) {
 			t.Parallel()
-			c, err := Restore(9, whole(test.refs))
+			c, err := RestoreIn(nil, 9, undivided{}, Stamps{}, whole(test.refs))
 			if test.want == "" {
 				if err != nil || c.Len() != len(test.refs) || c.Stamp() != 9 {
 					t.Errorf("Restore: %v, %v, want a cache of %d at stamp 9", c, err, len(test.refs))
@@ -47,7 +47,7 @@ func TestRestoreRefuses(t *testing.T) {
 func TestRestorePassesOnAnError(t *testing.T) {
 	t.Parallel()
 	broken := errors.New("broken")
-	_, err := Restore(9, func(yield func(Ref, error) bool) {
+	_, err := RestoreIn(nil, 9, undivided{}, Stamps{}, func(yield func(Ref, error) bool) {
 		if yield(Ref{Key: []byte("a"), Item: Item{Stamp: 1}}, nil) && yield(Ref{}, broken) {
 			t.Error("Restore goes on after an error")
 		}
@@ -65,7 +65,7 @@ func TestRestoreOrdersLargeStamps(t *testing.T) {
 	for i, stamp := range stamps {
 		refs = append(refs, Ref{Key: []byte{byte(i)}, Item: Item{Stamp: stamp}})
 	}
-	c, err := Restore(MaxStamp, whole(refs))
+	c, err := RestoreIn(nil, MaxStamp, undivided{}, Stamps{}, whole(refs))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,13 +17,6 @@ const (
 // newShare: items that were not used again may have one in so many bytes.
 const newShare = 10
 
-// Oldest returns the item of partition 0 to evict next, of those that are neither protected nor sticky nor events. Items with
-// stamps over began come last.
-func (c *Cache) Oldest(p Policy, began uint64) (Ref, bool) {
-	of := c.candidates(&c.partitions[0], allItems)
-	return c.refIfAny(c.leastUsed(&of, p, began))
-}
-
 // VictimOf returns the item of a partition to evict next. It is a sticky one if these have more bytes than the others. Items with
 // stamps over began come last. Under TTL, only the first of them is passed over.
 func (c *Cache) VictimOf(partition int, p Policy, began uint64) (Ref, bool) {

@@ -77,8 +77,8 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "staletouch", what: "A touch moves a record that is not old any more, as that of a leader of before would.",
-		edits: []edit{{`if !c.Old(slot, key) {`, `if false {`}},
-		nets:  []net{{"TestCacheIsItsModel"}},
+		edits: []edit{{`old := o.table.cache.Old(slot, key)`, `old := true`}},
+		nets:  []net{{"TestStateIsThatOfAPlainMap", "TestStateWithoutSwitchesIsThatOfAPlainMap"}},
 	},
 	{
 		name: "evictunmoved", what: "A record that was read keeps its place in the order of eviction.",
