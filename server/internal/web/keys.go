@@ -6,13 +6,13 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -109,16 +109,12 @@ func (d *Dashboard) scan(ctx context.Context, o op.Scan, cursor string, offer fu
 // describeAll asks for all names at once. There are at most keysAtOnce.
 func describeAll(ctx context.Context, c *client.Client, db int, names [][]byte) ([]keyLine, error) {
 	lines, errs := make([]keyLine, len(names)), make([]error, len(names))
-	var asked sync.WaitGroup
-	for i, name := range names {
-		asked.Go(func() {
-			s, err := record{c, string(database.Key(db, name))}.summary(ctx)
-			if errors.Is(err, op.ErrNotFound) || errors.Is(err, op.ErrConflict) { // removed, or replaced by another type
-				s, err = summary{kind: "none"}, nil
-			}
-			lines[i], errs[i] = keyLine{textOf(name), s.kind, s.size, s.ttl}, err
-		})
-	}
-	asked.Wait()
+	tasks.InParallel(names, func(i int, name []byte) {
+		s, err := record{c, string(database.Key(db, name))}.summary(ctx)
+		if errors.Is(err, op.ErrNotFound) || errors.Is(err, op.ErrConflict) { // removed, or replaced by another type
+			s, err = summary{kind: "none"}, nil
+		}
+		lines[i], errs[i] = keyLine{textOf(name), s.kind, s.size, s.ttl}, err
+	})
 	return lines, cmp.Or(errs...)
 }

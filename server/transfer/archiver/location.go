@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer/archive"
 	"github.com/ringraft/ringraft/server/transfer/objectstore"
 )
@@ -78,18 +79,14 @@ func (a *Archiver) surveyAll(ctx context.Context, s survey) []surveyAnswer {
 	defer cancel()
 	nodes := a.cluster.Map().Nodes
 	answers := make([]surveyAnswer, len(nodes))
-	var asking sync.WaitGroup
-	for i, node := range nodes {
-		asking.Go(func() {
-			encoded, err := a.cluster.Call(ctx, node.ID, op.EncodeDetail(call{Survey: &s}))
-			if err == nil {
-				err = op.DecodeDetail(encoded, &answers[i])
-			}
-			answers[i].node = node.ID
-			answers[i].silence = err
-		})
-	}
-	asking.Wait()
+	tasks.InParallel(nodes, func(i int, node placement.Node) {
+		encoded, err := a.cluster.Call(ctx, node.ID, op.EncodeDetail(call{Survey: &s}))
+		if err == nil {
+			err = op.DecodeDetail(encoded, &answers[i])
+		}
+		answers[i].node = node.ID
+		answers[i].silence = err
+	})
 	return answers
 }
 

@@ -122,11 +122,7 @@ func (l *prefixLock) take() *op.Error {
 // inEachGroup calls ask for all groups at the same time, and returns the first error.
 func inEachGroup(ids []uint64, ask func(id uint64) *op.Error) *op.Error {
 	failures := make([]*op.Error, len(ids))
-	var calls sync.WaitGroup
-	for i, id := range ids {
-		calls.Go(func() { failures[i] = ask(id) })
-	}
-	calls.Wait()
+	tasks.InParallel(ids, func(i int, id uint64) { failures[i] = ask(id) })
 	return cmp.Or(failures...)
 }
 

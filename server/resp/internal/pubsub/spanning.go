@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/messagelog"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -21,11 +22,7 @@ func (f *follower) passPrepares(ctx context.Context, prepared []op.GroupIndex) e
 	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
 	defer cancel()
 	errs := make([]error, len(prepared))
-	var readers sync.WaitGroup
-	for i, at := range prepared {
-		readers.Go(func() { errs[i] = f.catchUp(ctx, at.Group, at.Index) })
-	}
-	readers.Wait()
+	tasks.InParallel(prepared, func(i int, at op.GroupIndex) { errs[i] = f.catchUp(ctx, at.Group, at.Index) })
 	return errors.Join(errs...)
 }
 
