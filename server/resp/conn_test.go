@@ -154,7 +154,7 @@ func TestAnIdleConnectionIsClosed(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		l := newPipes()
-		startServer(t, ServerConfig{Node: &standIn{}, Listener: l, IdleTimeout: time.Minute, RequestTimeout: time.Second})
+		startServer(t, ServerConfig{Node: &standIn{}, Listener: l, Settings: idleSeconds(60), RequestTimeout: time.Second})
 		for sent, timeout := range map[string]time.Duration{"": time.Minute, "*1\r\n$4\r\nPI": time.Second} {
 			conn, start := l.dial(), time.Now()
 			if _, err := io.WriteString(conn, sent); err != nil {

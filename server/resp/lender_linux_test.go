@@ -227,7 +227,7 @@ func TestALentConnectionEnds(t *testing.T) {
 	t.Parallel()
 	t.Run("when it is idle", func(t *testing.T) {
 		t.Parallel()
-		newLoopRig(t, ServerConfig{IdleTimeout: time.Second}).dialLent(t).ended()
+		newLoopRig(t, ServerConfig{Settings: idleSeconds(1)}).dialLent(t).ended()
 	})
 	t.Run("by CLIENT KILL", func(t *testing.T) {
 		r := newLoopRig(t, ServerConfig{})

@@ -314,3 +314,9 @@ func (noReplicas) Offsets(context.Context, []string) (map[string]uint64, map[str
 func (noReplicas) OffsetsIn(context.Context, []uint64, []string) (map[string]uint64, map[string]time.Duration) {
 	return nil, nil
 }
+
+// idleSeconds is a SettingStore in which CONFIG SET has saved a timeout.
+type idleSeconds int64
+
+func (s idleSeconds) Load(name string) (int64, bool) { return int64(s), name == "timeout" }
+func (idleSeconds) Save(string, int64) error         { return nil }

@@ -34,7 +34,7 @@ func TestWaitingClientsAreNeverIdle(t *testing.T) {
 		l := newPipes()
 		waits := []string{"HELLO 3", "CLIENT TRACKING ON REDIRECT 1", "HELLO 3\r\nCLIENT TRACKING ON", "SUBSCRIBE news", "BLPOP jobs 0"}
 		places := stream.NewPlaces(len(waits), slog.New(slog.DiscardHandler))
-		startServer(t, ServerConfig{Node: newTestNode(t), Listener: l, IdleTimeout: time.Second, Places: places})
+		startServer(t, ServerConfig{Node: newTestNode(t), Listener: l, Settings: idleSeconds(1), Places: places})
 		clients := map[string]func() bool{}
 		for _, commands := range waits {
 			clients[commands] = leak(t, l, commands)

@@ -103,7 +103,6 @@ type ServerConfig struct {
 	// 16 MiB do not count.
 	MaxAnswer int
 
-	IdleTimeout    time.Duration // without a command, or up to 1/32 longer, in whole seconds; 0: no limit
 	RequestTimeout time.Duration // from the first to the last byte of a command; 0: 30 s
 	WriteTimeout   time.Duration // for a write without any progress; 0: 1 minute
 	CommandTimeout time.Duration // to execute a command; 0: 5 s
@@ -139,7 +138,6 @@ func (cfg ServerConfig) withDefaults() (ServerConfig, error) {
 	return cfg, errors.Join(
 		defaults.Set("MaxUnsent", &cfg.MaxUnsent, 32<<20),
 		defaults.Set("MaxAnswer", &cfg.MaxAnswer, wire.MaxReply),
-		defaults.Set("IdleTimeout", &cfg.IdleTimeout, 0),
 		defaults.Set("RequestTimeout", &cfg.RequestTimeout, 30*time.Second),
 		defaults.Set("WriteTimeout", &cfg.WriteTimeout, time.Minute),
 		defaults.Set("CommandTimeout", &cfg.CommandTimeout, 5*time.Second),
@@ -285,7 +283,7 @@ func (s *Server) connectHandlers() {
 func (s *Server) connectAdmin() {
 	cfg := &s.cfg
 	s.admin = admin.NewServer(admin.Config{
-		Node: cfg.Node, Cluster: cfg.Cluster, Version: cfg.Version, Standalone: cfg.Standalone, IdleTimeout: cfg.IdleTimeout,
+		Node: cfg.Node, Cluster: cfg.Cluster, Version: cfg.Version, Standalone: cfg.Standalone,
 		Users: cfg.Users, Requests: cfg.Requests, Places: cfg.Places, Settings: cfg.Settings,
 		Catalog: s.catalog, Stats: &s.stats, Broker: s.hub, Tracked: s.tracked, CountKeys: s.handlers.RecentCounts,
 		Clients: s.adminClients, Connections: s.Clients, Census: &s.census, Memory: cfg.Memory,

@@ -48,11 +48,10 @@ type Node interface {
 
 // Config is the parts of a server that these commands show or change. All fields but Dump and ACLFile are required.
 type Config struct {
-	Node        Node
-	Cluster     *caller.Caller
-	Version     string
-	Standalone  bool
-	IdleTimeout time.Duration // until CONFIG SET changes it
+	Node       Node
+	Cluster    *caller.Caller
+	Version    string
+	Standalone bool
 
 	Users    *access.Directory
 	Requests *reqlog.Log
@@ -94,7 +93,6 @@ type Server struct {
 // NewServer returns a server with the settings that CONFIG SET has saved.
 func NewServer(cfg Config) *Server {
 	s := &Server{Config: cfg, started: time.Now()}
-	s.idleSeconds.Store(int64(cfg.IdleTimeout / time.Second))
 	s.loadSettings()
 	return s
 }
@@ -108,7 +106,7 @@ func (s *Server) Zone() string {
 	return node.Zone
 }
 
-// IdleLimit returns how long a connection may send no command. 0 is no limit.
+// IdleLimit returns how long a connection may send no command. It may stay up to 1/32 longer. 0 is no limit.
 func (s *Server) IdleLimit() time.Duration { return time.Duration(s.idleSeconds.Load()) * time.Second }
 
 // SetIdleTimeout changes that limit for all connections, including those that are idle now.
