@@ -74,7 +74,7 @@ func BenchmarkCollectionReads(b *testing.B) {
 				n, began := 0, cpuNanos(b)
 				for b.Loop() {
 					o := &reads[n%len(reads)]
-					f.Reads().View(o.Key, 1, nil, func(v op.View) {
+					f.Reads().View(o.Key, 1, nil, func(v op.GroupView) {
 						if !o.ReadAnswer(v, &a) || len(a.Value)+len(a.List) == 0 {
 							b.Fatalf("%q: %+v", o.Args, a)
 						}

@@ -99,7 +99,7 @@ func (f *Reads) damaged(err error) op.Result {
 // View calls read with the current state, if it serves key. read must not block, and must not keep values. If a prepared transaction may
 // change key, View does not call it. The caller can try again when released is closed. But if Config.Acknowledged names the transaction,
 // read may see its effects, with versions that are only good for compares.
-func (f *Reads) View(key []byte, clock int64, hint func(key []byte), read func(op.View)) (ok bool, released <-chan struct{}) {
+func (f *Reads) View(key []byte, clock int64, hint func(key []byte), read func(op.GroupView)) (ok bool, released <-chan struct{}) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	if !f.state.Records().Owned().Serves(f.state.Records().Hash().SlotOf(key)) {

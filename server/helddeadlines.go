@@ -15,7 +15,7 @@ func (n *Node) statMigration() (res op.Result) {
 		return res
 	}
 	group := m.GroupOf(m.SlotOf(stat.Key))
-	isLocal := n.shard.Replicas().View(n.ctx, group, stat.Key, 0, 0, func(v op.View) { res = stat.Read(v) })
+	isLocal := n.shard.Replicas().View(n.ctx, group, stat.Key, 0, 0, func(v op.GroupView) { res = stat.Read(v) })
 	if isLocal {
 		return res
 	}

@@ -3,6 +3,7 @@ package op
 import (
 	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/data/compressed"
+	"github.com/ringraft/ringraft/internal/op/fieldindex"
 )
 
 // Group is the state that applies a group's log. Operations that need it are no part of a transaction, so no rehearsal runs them.
@@ -76,6 +77,8 @@ type GroupView interface {
 	MeasureRule(o MeasureRule) Result
 	// Occupancy returns the bytes that count towards the limit, and whether some belong to keys that are gone.
 	Occupancy() (bytes int64, shrinking bool)
+	// FieldIndex returns nil if the replica has never had a hash with expiring fields. After it has loaded a snapshot, it returns another index.
+	FieldIndex() *fieldindex.Index
 }
 
 // Reserver is a reader that counts its memory: a [GroupView], or the [Replier] behind it.

@@ -293,7 +293,7 @@ func (noReplicas) Release(_, _ uint64)    {}
 func (noReplicas) Lost(uint64) bool       { return false }
 func (noReplicas) Touch([]byte)           {}
 
-func (noReplicas) View(context.Context, uint64, []byte, uint64, int64, func(op.View)) bool {
+func (noReplicas) View(context.Context, uint64, []byte, uint64, int64, func(op.GroupView)) bool {
 	return false
 }
 

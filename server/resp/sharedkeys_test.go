@@ -38,7 +38,7 @@ type faultyReads struct {
 	arrived   sync.WaitGroup
 }
 
-func (f *faultyReads) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool {
+func (f *faultyReads) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.GroupView)) bool {
 	if isViewOfExpirer(key) {
 		return false
 	}

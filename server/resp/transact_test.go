@@ -113,7 +113,7 @@ type hookedReplicas struct {
 	before func()
 }
 
-func (h hookedReplicas) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool {
+func (h hookedReplicas) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.GroupView)) bool {
 	if isViewOfExpirer(key) {
 		return false
 	}

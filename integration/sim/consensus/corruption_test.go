@@ -14,7 +14,7 @@ import (
 // corrupt flips a bit of a value of group 1 in a node's memory.
 func corrupt(c *simcluster.Cluster, id string, key []byte) {
 	c.T.Helper()
-	viewed := c.Nodes[id].Node.Replicas().View(c.T.Context(), 1, key, 0, 0, func(v op.View) {
+	viewed := c.Nodes[id].Node.Replicas().View(c.T.Context(), 1, key, 0, 0, func(v op.GroupView) {
 		record, _ := v.Lookup(key)
 		record.Value[0] ^= 1
 	})

@@ -1,28 +1,23 @@
 package fieldindex
 
-import "github.com/ringraft/ringraft/internal/op"
-
 const (
 	// recentBytes bounds the memory of the recent keys. Each takes keyCost besides its bytes.
 	recentBytes = 256 << 10
 	keyCost     = 32
 )
 
-// View is an op.View of a replica.
-type View interface {
-	// FieldIndex returns nil if the replica has never had such a hash. After it has loaded a snapshot, it returns another index.
-	FieldIndex() *Index
-}
-
 // Index is that of one replica. The lock of the replica's state guards it.
 type Index struct {
 	hashes int
-	inSlot [op.Slots]int32
+	inSlot []int32
 
 	recent []string // the oldest first
 	first  uint64   // the position of recent[0] among all additions
 	bytes  int      // of recent
 }
+
+// New returns an empty index for so many slots.
+func New(slots int) *Index { return &Index{inSlot: make([]int32, slots)} }
 
 // Add counts a hash that was written.
 func (x *Index) Add(slot uint16, key []byte) {

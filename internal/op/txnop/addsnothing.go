@@ -9,7 +9,7 @@ import (
 
 // AddsNothing reports whether an operation only removes or reads records, or is a step that deletes need. A node with a full disk takes
 // those while it has a reserve. view calls read with the state that has a key, if that is possible now.
-func AddsNothing(o op.Op, view func(key []byte, read func(op.View))) bool {
+func AddsNothing(o op.Op, view func(key []byte, read func(op.GroupView))) bool {
 	all := func(ops ...op.Op) bool {
 		return !slices.ContainsFunc(ops, func(part op.Op) bool { return !AddsNothing(part, view) })
 	}
@@ -20,7 +20,7 @@ func AddsNothing(o op.Op, view func(key []byte, read func(op.View))) bool {
 		return op.KindOf(o.Key) != op.PieceKind || prefixlock.IsList(o.Key)
 	case op.Rewrite:
 		shrinks := false
-		view(o.Key, func(v op.View) { shrinks = o.Shrinks(v) })
+		view(o.Key, func(v op.GroupView) { shrinks = o.Shrinks(v) })
 		return shrinks
 	case Series:
 		return all(o.Ops...)

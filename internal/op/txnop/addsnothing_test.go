@@ -10,7 +10,7 @@ import (
 func TestOnlyOperationsWithoutAWriteAddNothing(t *testing.T) {
 	t.Parallel()
 	key := []byte("k")
-	noState := func([]byte, func(op.View)) {}
+	noState := func([]byte, func(op.GroupView)) {}
 	for name, tc := range map[string]struct {
 		part op.Op
 		want bool

@@ -196,7 +196,7 @@ func TestOnlyReadsOfValuesAreHitsAndMisses(t *testing.T) {
 	for _, key := range [][]byte{[]byte("list"), []byte("absent")} {
 		Read(f, op.Elements{Key: key, Name: []byte("lindex"), Args: [][]byte{[]byte("5")}}, 0, nil)
 		Read(f, op.Stat{Key: key}, 0, nil)
-		f.Reads().View(key, 0, nil, func(v op.View) { v.Lookup(key) })
+		f.Reads().View(key, 0, nil, func(v op.GroupView) { v.Lookup(key) })
 	}
 	if got := f.Usage().Rules().Rules[0]; got.Hits != 1 || got.Misses != 1 {
 		t.Errorf("%d hits and %d misses, want 1 of each", got.Hits, got.Misses)

@@ -124,7 +124,7 @@ func TestADamagedValueIsADamagedReplica(t *testing.T) {
 		var lookups raftfsm.Lookups
 		lookups.Add(f, &op.Lookup{Slot: op.XXHash.SlotOf(key), Key: key}, nil)
 		answered := lookups.Read(1, func(int, *op.Result) bool { return true })
-		shown, _ := f.Reads().View(key, 1, nil, func(v op.View) { v.Lookup(key) })
+		shown, _ := f.Reads().View(key, 1, nil, func(v op.GroupView) { v.Lookup(key) })
 		if res := Get(f, "k", 1); !res.Err.Is(op.ErrUnavailable) || answered > 0 || shown || reports != 2 {
 			t.Errorf("%d bytes: a GET has %v, a burst %d answers, a view is shown: %t, %d reports", length, res.Err, answered, shown, reports)
 		}

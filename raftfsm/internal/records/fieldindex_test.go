@@ -38,7 +38,7 @@ func TestOnlyHashesWithExpiringFieldsAreIndexed(t *testing.T) {
 		if step%20 == 0 {
 			f = Restored(t, Persist(t, TakeSnapshot(t, f)))
 		}
-		f.Reads().View(key, 1000, nil, func(v op.View) {
+		f.Reads().View(key, 1000, nil, func(v op.GroupView) {
 			root, _ := v.Lookup(key)
 			want := op.FirstFieldDeadline(v, key, root) != 0
 			index := f.State().Records().FieldIndex()

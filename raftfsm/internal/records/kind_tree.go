@@ -26,7 +26,7 @@ func indexFields(t *Table, root lru.Ref, sign int64) {
 		t.fieldIndex.Remove(root.Slot)
 	default:
 		if t.fieldIndex == nil {
-			t.fieldIndex = new(fieldindex.Index)
+			t.fieldIndex = fieldindex.New(op.Slots)
 		}
 		t.fieldIndex.Add(root.Slot, root.Key)
 	}

@@ -30,8 +30,8 @@ func TestSamplerSeesEachAccessAndChangesNoDigest(t *testing.T) {
 	write(2, op.Add{Key: key, Delta: 1})
 	sampled.Reads().ReadInto(nil, op.Get{Key: key}, 2, hint)
 	sampled.Reads().ReadInto(nil, op.Get{Key: key}, 2, nil)
-	sampled.Reads().View(key, 2, hint, func(v op.View) { v.Lookup(key) })
-	sampled.Reads().View(key, 2, nil, func(v op.View) { v.Lookup(key) })
+	sampled.Reads().View(key, 2, hint, func(v op.GroupView) { v.Lookup(key) })
+	sampled.Reads().View(key, 2, nil, func(v op.GroupView) { v.Lookup(key) })
 	write(20, op.Set{Key: key})
 
 	batch, _ := s.Drain()

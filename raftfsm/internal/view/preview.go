@@ -19,7 +19,7 @@ type preview struct {
 }
 
 // Preview returns an open view as if a prepared part had finished.
-func Preview(v *View, part *txns.Record) op.View { return preview{v, part} }
+func Preview(v *View, part *txns.Record) op.GroupView { return preview{v, part} }
 
 func (p preview) Lookup(key []byte) (op.Record, bool) {
 	head, found := p.Peek(key)

@@ -34,7 +34,7 @@ func TestPreviewsShowOnlyCommittedPartsAndNeverGuessTooHigh(t *testing.T) {
 		Do(t, f, 2, txnop.Prepare{Attempt: attempt, Compares: []op.Compare{ticket}, Ops: []op.Op{tc.first, Set("{a}key", "new")}})
 
 		var guess op.Record
-		shown, _ := f.Reads().View(key, 2, nil, func(v op.View) { guess, _ = v.Lookup(key) })
+		shown, _ := f.Reads().View(key, 2, nil, func(v op.GroupView) { guess, _ = v.Lookup(key) })
 		Do(t, f, 3, append(tc.meanwhile, txnop.Finish{Attempt: attempt, Commit: true})...)
 		stored := Get(f, "{a}key", 3)
 		if shown != tc.shown || shown && (string(guess.Value) != "new" || guess.Version+tc.tooLowBy != stored.Version) {

@@ -41,10 +41,7 @@ type View struct {
 	loans     reuse.Loans // see lend
 }
 
-var (
-	_ op.GroupView    = (*View)(nil)
-	_ fieldindex.View = (*View)(nil)
-)
+var _ op.GroupView = (*View)(nil)
 
 // Reading has the circumstances of a read.
 type Reading struct {

@@ -54,7 +54,7 @@ func TestPoisonOverwritesWhatOutlivesAView(t *testing.T) {
 	f := NewFSM()
 	Do(t, f, 0, Set("a", "value"))
 	var kept op.Record
-	f.Reads().View([]byte("a"), 0, nil, func(v op.View) { kept, _ = v.Lookup([]byte("a")) })
+	f.Reads().View([]byte("a"), 0, nil, func(v op.GroupView) { kept, _ = v.Lookup([]byte("a")) })
 	if overwritten := string(kept.Value) != "value"; overwritten != reuse.Poisoning {
 		t.Errorf("after the view, its value is %q; the build tag poison is %v", kept.Value, reuse.Poisoning)
 	}

@@ -39,7 +39,7 @@ func TestAConsumerHasWholePartsAheadThatItHasNotBegun(t *testing.T) {
 
 type hangingReplicas struct{ calls int }
 
-func (h *hangingReplicas) View(ctx context.Context, _ uint64, _ []byte, _ uint64, _ int64, _ func(op.View)) bool {
+func (h *hangingReplicas) View(ctx context.Context, _ uint64, _ []byte, _ uint64, _ int64, _ func(op.GroupView)) bool {
 	h.calls++
 	<-ctx.Done()
 	return false

@@ -19,7 +19,7 @@ const (
 
 // Replicas are those of a node, see shard.Replicas.
 type Replicas interface {
-	View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool
+	View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.GroupView)) bool
 }
 
 // Config has what a monitor needs from its node.

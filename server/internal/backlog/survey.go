@@ -68,7 +68,7 @@ func OldestEvents(ctx context.Context, cfg Config, groups []uint64) map[string]t
 }
 
 // step reads a slot. It names a key that does not exist, so that no transaction delays it.
-func (s *survey) step(ctx context.Context, slot uint16, read func(op.View)) (ok bool) {
+func (s *survey) step(ctx context.Context, slot uint16, read func(op.GroupView)) (ok bool) {
 	s.failed = s.failed || ctx.Err() != nil || !s.Replicas.View(ctx, s.group, op.AttachedKey(slot, op.QueueKind, nil), 0, s.Clock(), read)
 	return !s.failed
 }
@@ -76,7 +76,7 @@ func (s *survey) step(ctx context.Context, slot uint16, read func(op.View)) (ok 
 // each visits the records of one kind in a slot.
 func (s *survey) each(ctx context.Context, slot uint16, kind op.RecordKind, visit func(op.View, op.Keyed)) {
 	var after []byte
-	readPage := func(v op.View) {
+	readPage := func(v op.GroupView) {
 		page, next, _ := v.Page(slot, true, after, op.AttachedKey(slot, kind, nil), stepRecords, stepKeys)
 		for _, k := range page {
 			visit(v, k)
@@ -122,7 +122,7 @@ func (s *survey) eachJob(ctx context.Context, name string, state queue.State, vi
 	for seen := 0; seen < maxSagas; {
 		var res op.Result
 		list := op.Elements{Key: s.hash.QueueKey([]byte(name)), Name: []byte("queue|jobs"), Args: [][]byte{{byte(state)}, cursor, []byte(strconv.Itoa(stepRecords))}}
-		s.step(ctx, s.hash.SlotAt(list, 0), func(v op.View) {
+		s.step(ctx, s.hash.SlotAt(list, 0), func(v op.GroupView) {
 			res = list.Read(v)
 			res.Value, res.Detail = bytes.Clone(res.Value), bytes.Clone(res.Detail)
 		})

@@ -99,7 +99,7 @@ func (s *sample) values(g *group.Group) (values [][]byte) {
 
 // readValue returns the beginning of a string that can be compressed, or nil.
 func readValue(ctx context.Context, g *group.Group, key []byte) (value []byte) {
-	read := func(v op.View) {
+	read := func(v op.GroupView) {
 		rec, _ := v.Lookup(key)
 		if !rec.Tree && compressed.Suits(rec.Value) {
 			value = bytes.Clone(rec.Value[:min(len(rec.Value), compressed.SamplePart)])

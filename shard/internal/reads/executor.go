@@ -13,7 +13,7 @@ import (
 const viewTimeout = 30 * time.Millisecond
 
 // View implements shard.Replicas.View.
-func (rd *Reader) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.View)) bool {
+func (rd *Reader) View(ctx context.Context, group uint64, key []byte, bound uint64, clock int64, read func(op.GroupView)) bool {
 	r := rd.Replicas.Reads(group)
 	if r == nil || !r.group.Raft.CaughtUp() {
 		return false

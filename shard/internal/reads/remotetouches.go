@@ -26,7 +26,7 @@ func (rd *Reader) Touch(key []byte) {
 	m := rd.Map()
 	group := m.GroupOf(m.SlotOf(key))
 	if r := rd.Replicas.Reads(group); r != nil {
-		r.group.FSM.Reads().View(key, rd.Clock(), r.hint, func(v op.View) { op.Stat{Key: key}.Read(v) }) // as a read, so the forecast sees it
+		r.group.FSM.Reads().View(key, rd.Clock(), r.hint, func(v op.GroupView) { op.Stat{Key: key}.Read(v) }) // as a read, so the forecast sees it
 		return
 	}
 	t := &rd.remoteTouches

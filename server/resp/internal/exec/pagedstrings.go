@@ -95,7 +95,7 @@ func (s *source) stringHere(ctx context.Context, key []byte, root op.Record, at 
 	} else if s.hasMissed(key) {
 		return 0, false
 	}
-	here = ctx.Err() == nil && s.cfg.Replicas.View(ctx, group, key, bound, s.clock, func(v op.View) {
+	here = ctx.Err() == nil && s.cfg.Replicas.View(ctx, group, key, bound, s.clock, func(v op.GroupView) {
 		rec, _ := v.Peek(key)
 		version = rec.Version
 		if version == root.Version {

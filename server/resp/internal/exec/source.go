@@ -38,7 +38,7 @@ type source struct {
 	// The present read of a replica. The function is made once, since it escapes.
 	wanted wanted
 	found  found
-	look   func(op.View)
+	look   func(op.GroupView)
 }
 
 // wanted is a read of a replica.
@@ -122,7 +122,7 @@ func (s *source) recordHere(ctx context.Context, w wanted, stamped bool) bool {
 	return s.view(ctx, w, 0)
 }
 
-func (s *source) lookIn(v op.View) {
+func (s *source) lookIn(v op.GroupView) {
 	w := &s.wanted
 	head, present := v.Peek(w.key)
 	s.found = found{Record: head, now: v.Now()}

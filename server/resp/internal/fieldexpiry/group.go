@@ -27,9 +27,9 @@ type group struct {
 func newGroup(id uint64) *group { return &group{id: id, schedule: newSchedule(), scanSlot: op.Slots} }
 
 // update follows the index to its end, and scans about so many records. view reads the replica, and reports whether that was possible.
-func (g *group) update(records int, view func(read func(op.View)) bool) {
+func (g *group) update(records int, view func(read func(op.GroupView)) bool) {
 	for more := true; more; {
-		readable := view(func(v op.View) { more = g.follow(v) })
+		readable := view(func(v op.GroupView) { more = g.follow(v) })
 		if !readable {
 			return
 		}
@@ -39,7 +39,7 @@ func (g *group) update(records int, view func(read func(op.View)) bool) {
 		g.schedule.horizon = never
 	}
 	for records > 0 && g.scanSlot < op.Slots {
-		readable := view(func(v op.View) { records -= g.scan(v) })
+		readable := view(func(v op.GroupView) { records -= g.scan(v) })
 		if !readable {
 			return
 		}
@@ -47,7 +47,7 @@ func (g *group) update(records int, view func(read func(op.View)) bool) {
 }
 
 // follow schedules the next hashes that were written.
-func (g *group) follow(v op.View) (more bool) {
+func (g *group) follow(v op.GroupView) (more bool) {
 	g.now = v.Now()
 	g.useIndexOf(v)
 	if g.index == nil {
@@ -67,8 +67,8 @@ func (g *group) follow(v op.View) (more bool) {
 }
 
 // useIndexOf begins anew if the replica has another index, or no hash with expiring fields.
-func (g *group) useIndexOf(v op.View) {
-	index := v.(fieldindex.View).FieldIndex()
+func (g *group) useIndexOf(v op.GroupView) {
+	index := v.FieldIndex()
 	if index.Empty() {
 		index = nil
 	}
@@ -83,7 +83,7 @@ func (g *group) useIndexOf(v op.View) {
 }
 
 // scan reads the next records, and returns how many.
-func (g *group) scan(v op.View) (records int) {
+func (g *group) scan(v op.GroupView) (records int) {
 	g.useIndexOf(v)
 	for records < stepRecords && g.scanSlot < op.Slots {
 		if !g.index.InSlot(g.scanSlot) {
