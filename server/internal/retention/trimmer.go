@@ -3,8 +3,8 @@
 //
 // Invariants:
 //
-//   - An event stays until all consumer groups of its outbox have handled it.
-//   - An event that is younger than client.DefaultKeep goes only if a group is crowded, and the policy is noeviction.
+//   - A [Trimmer] removes no event that a consumer group of its outbox has not handled.
+//   - It removes an event that is younger than client.DefaultKeep only if a group is crowded, and the policy is noeviction.
 //   - A node looks for outboxes only in the groups that it leads.
 package retention
 
