@@ -75,7 +75,9 @@ func BenchmarkCollectionReads(b *testing.B) {
 				for b.Loop() {
 					o := &reads[n%len(reads)]
 					f.Reads().View(o.Key, 1, nil, func(v op.GroupView) {
-						if !o.ReadAnswer(v, &a) || len(a.Value)+len(a.List) == 0 {
+						root, found := v.Lookup(o.Key)
+						_, ok := o.AnswerFrom(v, v.SlotHash().SlotOf(o.Key), &root, found, &a)
+						if !ok || len(a.Value)+len(a.List) == 0 {
 							b.Fatalf("%q: %+v", o.Args, a)
 						}
 					})

@@ -19,7 +19,7 @@ type Result struct {
 	Number  int64
 	Items   []Item   // of a multi-key operation, in the order asked
 	Next    []byte   // of a scan: the cursor to go on with, empty at the end
-	Detail  []byte   // of a cluster operation: a document in MessagePack, see cluster.go; of a slow write: Stages
+	Detail  []byte   // of a cluster operation: a document in MessagePack, see [EncodeDetail]; of a slow write: Stages
 	Results []Result // of a transaction: one per operation run
 }
 

@@ -33,7 +33,7 @@ const (
 	AnswerKind // of idempotency keys: what it came to
 	WatchKind  // see WatchKey
 	TicketKind // see UnderReservation. Release 1.0.0 also stores records of this kind
-	LockKind   // see lock.go
+	LockKind   // see package lockop
 	GuardKind  // see Fenced
 	LimitKind  // see Take
 	TermKind   // see Lead
@@ -45,7 +45,7 @@ const (
 	// EventKind is of the events of outboxes. When a group is full, they are evicted in an order of their own, so their number must be
 	// lru.EventKind.
 	EventKind
-	OutboxKind   // of what a slot has of an outbox, see outbox.go
+	OutboxKind   // of what a slot has of an outbox, see package outboxop
 	ReaderKind   // of how far a group of consumers has read that
 	DeliveryKind // of elements on their way to a client, see Pop
 	QueueKind    // see queue.go

@@ -12,7 +12,7 @@ func NoteReset(s op.State, time int64) {
 	})
 }
 
-// answerForgotten is the answer to an attempt that mayBeForgotten.
+// answerForgotten is the answer to an attempt that a reset may have made its home group forget.
 func (o Decide) answerForgotten() op.Result {
 	if o.Commit {
 		return op.Fail(op.Unavailable("a group was reset a moment ago, and takes transactions over several groups again in a few seconds"))

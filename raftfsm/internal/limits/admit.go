@@ -43,7 +43,7 @@ func (a *Admission) makeRoom(old *lru.Ref, r *op.Record) *op.Error {
 	if _, evictable := a.records.Partitions().Classify(old.Key, old.Kind, old.Protected, old.Deadline != 0); !evictable {
 		freedFixed = freed
 	}
-	a.reclaim(cost - freed)
+	a.Reclaim(cost - freed)
 	switch {
 	case cost <= freedFixed && traits.Has(records.PassesOn):
 		return nil
@@ -53,12 +53,9 @@ func (a *Admission) makeRoom(old *lru.Ref, r *op.Record) *op.Error {
 	return a.Room(cost-freedFixed, op.RationOf(r, cost-freedFixed))
 }
 
-// Fits reports whether Room would find room without removing anything.
-func (a *Admission) Fits(grow int64) bool { return a.fits(grow) }
-
 // TakesAtOnce reports whether an admitted write can grow without any removal.
 func (a *Admission) TakesAtOnce(grow int64) bool {
-	return a.command.admitted && a.Usage().Total()+grow <= a.limits().Max()
+	return a.command.admitted && a.Usage().Total()+grow <= a.Limits().Max()
 }
 
 // Room removes what is past its deadline, and then old decisions, until grow more bytes fit beside the unevictable ones. So a refusal
@@ -75,10 +72,10 @@ func (a *Admission) Room(grow int64, rationed op.Ration) *op.Error {
 
 // admitToGroup is Room without the shares. The bytes may exceed the limit by margin.
 func (a *Admission) admitToGroup(grow, margin int64) *op.Error {
-	for !a.fits(grow - margin) {
+	for !a.Fits(grow - margin) {
 		progressed := a.removeEnded() || a.records.Order().ClassifySome() || a.txns.ForgetDecision(a.records.Now()) || a.txns.ForgetOutcome(a.records.Now())
 		if !progressed {
-			return a.limits().GroupFull(a.records.Partitions(), grow, a.Unevictable())
+			return a.Limits().GroupFull(a.records.Partitions(), grow, a.Unevictable())
 		}
 	}
 	return nil
@@ -89,7 +86,7 @@ func (a *Admission) admitToShares(grow op.Ration) *op.Error {
 		return nil
 	}
 	census := a.records.Census()
-	limits := a.limits()
+	limits := a.Limits()
 	fits := a.removeEndedUntil(func() bool { return grow.Nodes <= 0 || census.Rationed().Nodes+grow.Nodes <= limits.Answers() })
 	if !fits {
 		return limits.AnswersFull(census.Rationed().Nodes)
@@ -103,7 +100,7 @@ func (a *Admission) admitToShares(grow op.Ration) *op.Error {
 
 // AdmitToTables is Room for sessions and transactions. Under rules they have a margin, so that a full group can still delete.
 func (a *Admission) AdmitToTables(grow int64) *op.Error {
-	limits := a.limits()
+	limits := a.Limits()
 	if limits.ReservesForTables() && a.Usage().Tables+grow <= limits.TableReserve() {
 		return nil
 	}
@@ -115,16 +112,13 @@ func (a *Admission) AdmitToTables(grow int64) *op.Error {
 
 // RoomForPieces is Room for the pieces of large transactions, and for drafts.
 func (a *Admission) RoomForPieces(cost int64) *op.Error {
-	limit := a.limits().Staged(a.Usage())
+	limit := a.Limits().Staged(a.Usage())
 	fits := a.removeEndedUntil(func() bool { return a.Usage().Staged+cost <= limit })
 	if !fits {
-		return a.limits().StagingFull(a.Usage().Staged + cost)
+		return a.Limits().StagingFull(a.Usage().Staged + cost)
 	}
 	return nil
 }
-
-// ExpireSession removes the session with the earliest deadline, if that has passed.
-func (a *Admission) ExpireSession() bool { return a.expireSession() }
 
 // If sessions have more than 1/crowdedShare of max-bytes, and there is no room for another one, the largest end early, until all
 // together have 1/relaxedShare.

@@ -56,7 +56,7 @@ func (ev *Evictor) EvictFor(key []byte) {
 // Under rules it waits for the end of the command, which may still need a collection.
 func (ev *Evictor) Evict() {
 	switch {
-	case ev.ruled():
+	case ev.Ruled():
 		ev.command.evictionDue = true
 	case !ev.command.together && !ev.command.freeing:
 		ev.evictToLimit(ev.records.Behavior().ExpiresBetweenEvictions())
@@ -65,7 +65,7 @@ func (ev *Evictor) Evict() {
 
 // KeepLimit restores the limit after a change of settings, sessions or transactions.
 func (ev *Evictor) KeepLimit() {
-	ev.reclaim(0)
+	ev.Reclaim(0)
 	ev.Evict()
 }
 
@@ -88,9 +88,6 @@ func (ev *Evictor) Admitted(run func()) {
 	ev.command.admitted = outer
 }
 
-// Reclaim removes what is past its deadline until grow more bytes fit, or none is left.
-func (ev *Evictor) Reclaim(grow int64) { ev.reclaim(grow) }
-
 // Configure applies new settings, unless the current ones are newer. Protected records, sessions
 // and transactions stay even if they alone exceed the new limit. Then every Store fails until
 // enough of them is removed.
@@ -110,9 +107,9 @@ func (ev *Evictor) Configure(settings op.GroupSettings) {
 func (ev *Evictor) Sweep(limit int) int {
 	n := ev.removeForeign(limit)
 	n += ev.sweepFlushed(limit - n)
-	ev.command.evicts = !ev.records.Behavior().ReservesForTables() || ev.Committed() > ev.limits().Idle(ev.Usage())
+	ev.command.evicts = !ev.records.Behavior().ReservesForTables() || ev.Committed() > ev.Limits().Idle(ev.Usage())
 	partition := 0
-	for n < limit && (ev.removeEnded() || ev.records.Order().ClassifySome() || ev.evictoverdue(&partition)) {
+	for n < limit && (ev.removeEnded() || ev.records.Order().ClassifySome() || ev.evictOverdue(&partition)) {
 		n++
 	}
 	return n
@@ -157,8 +154,8 @@ func (ev *Evictor) evictFrom(partition int) bool {
 	return found
 }
 
-// evictoverdue evicts one record that a lowered limit has left. It advances first, before which no partition is over its quota.
-func (ev *Evictor) evictoverdue(first *int) bool {
+// evictOverdue evicts one record that a lowered limit has left. It advances first, before which no partition is over its quota.
+func (ev *Evictor) evictOverdue(first *int) bool {
 	p := ev.records.Partitions()
 	*first = p.NextOverQuota(*first)
 	for i := *first; i < p.Partitions(); i = p.NextOverQuota(i + 1) {
@@ -167,7 +164,7 @@ func (ev *Evictor) evictoverdue(first *int) bool {
 			return true
 		}
 	}
-	if !ev.command.evicts || ev.Committed() <= ev.limits().Max() {
+	if !ev.command.evicts || ev.Committed() <= ev.Limits().Max() {
 		return false
 	}
 	return ev.evictNext()

@@ -14,15 +14,15 @@ type expirer struct {
 	pages op.State // see New
 }
 
-// reclaim removes what is past its deadline until grow more bytes fit or none is left.
-func (e *expirer) reclaim(grow int64) {
+// Reclaim removes what is past its deadline until grow more bytes fit or none is left.
+func (e *expirer) Reclaim(grow int64) {
 	for removed := true; removed && e.mustFree(grow); {
 		removed = e.removeEnded()
 	}
 }
 
 func (e *expirer) removeEnded() bool {
-	return e.expireNext() || e.records.Flushes().RemoveNext() > 0 || e.expireSession() || e.txns.ForgetDue(e.records.Now())
+	return e.expireNext() || e.records.Flushes().RemoveNext() > 0 || e.ExpireSession() || e.txns.ForgetDue(e.records.Now())
 }
 
 // removeEndedUntil removes what is past its deadline until a condition holds. It reports whether it does.
@@ -80,8 +80,8 @@ func (e *expirer) sweepFlushed(limit int) (steps int) {
 	return min(steps, limit)
 }
 
-// expireSession removes the session with the earliest deadline, if that has passed.
-func (e *expirer) expireSession() bool {
+// ExpireSession removes the session with the earliest deadline, if that has passed.
+func (e *expirer) ExpireSession() bool {
 	x := e.sessions.Due(e.records.Now())
 	if x == nil {
 		return false

@@ -45,9 +45,7 @@ func New(r *records.Table, s *sessions.Table, t *txns.Table, pages op.State) (*M
 }
 
 // Limits returns the limits and shares of the group.
-func (m *Meter) Limits() eviction.Limits { return m.limits() }
-
-func (m *Meter) limits() eviction.Limits {
+func (m *Meter) Limits() eviction.Limits {
 	return eviction.Limits{Behavior: m.records.Behavior(), Classifying: m.records.Order().Classifying(), Metadata: m.records.Census().GroupBytes()}
 }
 
@@ -77,7 +75,7 @@ func (m *Meter) evictable() int64 {
 	}
 	events := m.records.Cache().EventBytes()
 	if partitions.Ruled() {
-		events = max(0, events-m.limits().Events())
+		events = max(0, events-m.Limits().Events())
 	}
 	return partitions.Evictable() + events
 }
@@ -106,7 +104,7 @@ func (m *Meter) Occupancy() (bytes int64, shrinking bool) {
 	next, _ := m.records.Cache().NextDeadline()
 	bytes = m.Committed()
 	if m.records.Behavior().UndoIgnoresTables() {
-		bytes -= m.limits().Idle(m.Usage()) - m.limits().Max()
+		bytes -= m.Limits().Idle(m.Usage()) - m.Limits().Max()
 	}
 	return bytes, next.Deadline == op.GhostDeadline || m.records.Flushes().Pending() || m.records.Owned().HasForeign()
 }
@@ -125,27 +123,29 @@ func (m *Meter) SweepDue(now int64) bool {
 // overdue reports whether a lowered limit has left something to be evicted.
 func (m *Meter) overdue() bool {
 	p := m.records.Partitions()
-	return p.NextOverQuota(0) < p.Partitions() || m.Committed() > m.limits().Idle(m.Usage()) && m.evictable() > 0
+	return p.NextOverQuota(0) < p.Partitions() || m.Committed() > m.Limits().Idle(m.Usage()) && m.evictable() > 0
 }
 
-func (m *Meter) ruled() bool {
+// Ruled reports whether the group has rules, or records that still count for earlier ones.
+func (m *Meter) Ruled() bool {
 	return m.records.Partitions().Ruled() || m.records.Order().Classifying()
 }
 
-func (m *Meter) fits(grow int64) bool {
+// Fits reports whether admission would find room without removing anything.
+func (m *Meter) Fits(grow int64) bool {
 	if m.command.admitted {
 		return true
 	}
-	limit := m.limits().Max()
+	limit := m.Limits().Max()
 	if m.command.sparesSessions {
-		limit = m.limits().Idle(m.Usage()) + m.command.reserved
+		limit = m.Limits().Idle(m.Usage()) + m.command.reserved
 	}
 	return m.Unevictable()+grow <= eviction.Overcommit(limit, m.command.overcommit)
 }
 
 // mustFree reports whether a record must go before grow more bytes fit. If only a lowered limit is the cause, each call uses up some backlog.
 func (m *Meter) mustFree(grow int64) bool {
-	usage, limits := m.Usage(), m.limits()
+	usage, limits := m.Usage(), m.Limits()
 	bytes := limits.Committed(usage) + grow
 	idle := !m.command.evicts || m.command.sparesSessions
 	if bytes <= limits.Max() || idle && bytes <= limits.Idle(usage) {

@@ -7,9 +7,6 @@ import (
 
 // This file answers the operations that check their quotas before they write, see op.Quotas.
 
-// Ruled reports whether the group has rules, or records that still count for earlier ones.
-func (a *Admission) Ruled() bool { return a.ruled() }
-
 // QuotaLeft returns the quota of a key, or 0, and how many more bytes of it may be unevictable.
 func (a *Admission) QuotaLeft(key []byte) (quota int, left int64) {
 	quota = a.records.Partitions().Of(key)
@@ -22,7 +19,7 @@ func (a *Admission) QuotaLeft(key []byte) (quota int, left int64) {
 
 // OverQuota returns the refusal of a write that exceeds a quota.
 func (a *Admission) OverQuota(quota int, grow int64) *op.Error {
-	return a.limits().QuotaFull(a.records.Partitions().At(quota), grow)
+	return a.Limits().QuotaFull(a.records.Partitions().At(quota), grow)
 }
 
 // SizeOf returns the logical bytes of a key, with all pages.

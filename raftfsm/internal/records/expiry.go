@@ -19,14 +19,14 @@ func (e Expiry) NeededByFinish(r *lru.Ref) bool {
 	return needed != nil && needed(*r)
 }
 
-// Prolong lets such a record that would end now live a moment longer. A transaction over several groups has locked it.
+// Prolong lets a record that Finish needs live a moment longer, if it would end now. A transaction over several groups has locked it.
 func (e Expiry) Prolong(key []byte) {
 	if r := e.table.Find(key); e.NeededByFinish(&r) && Past(r.Deadline, e.table.clock.now) {
 		e.ExtendLife(&r)
 	}
 }
 
-// ProlongAny is prolong for a record of any kind, unless it is flushed.
+// ProlongAny is Prolong for a record of any kind, unless it is flushed.
 func (e Expiry) ProlongAny(key []byte) {
 	r := e.table.Find(key)
 	if Past(r.Deadline, e.table.clock.now) && !e.table.Flushed(key, &r.Item) {

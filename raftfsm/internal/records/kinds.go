@@ -106,12 +106,21 @@ func index(t *Table, slot uint16, key []byte, it *lru.Item, sign int64) {
 	}
 }
 
+func (all *kindTable) withFollowers() (kinds []op.RecordKind) {
+	for i := range all {
+		if all[i].follower != nil {
+			kinds = append(kinds, op.RecordKind(i))
+		}
+	}
+	return kinds
+}
+
 // followers yields those of the kinds that have records.
 func followers(t *Table) iter.Seq[*follower] {
 	return func(yield func(*follower) bool) {
-		for i := 0; t.followers > 0 && i < len(t.kinds); i++ {
-			f := t.kinds[i].follower
-			if f != nil && t.census.records[i] > 0 && !yield(f) {
+		for i := 0; t.followers > 0 && i < len(t.followerKinds); i++ {
+			kind := t.followerKinds[i]
+			if t.census.records[kind] > 0 && !yield(t.kinds[kind].follower) {
 				return
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringraft/ringraft/internal/data/forecast"
-	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/lru"
 )
@@ -28,9 +27,9 @@ func (s *Sampling) WantsRead(partition int, hash uint64) bool {
 	return s.sampler.WantsRead(partition, hash)
 }
 
-// noteChange is called before a record changes.
+// noteChange is called before the record of a client's key changes.
 func (s *Sampling) noteChange(why cause, old *lru.Ref, hash uint64, next *lru.Item) {
-	if !s.sampler.WantsWrites() || !s.sampler.Samples(s.table.partitions.Of(old.Key), hash) || op.KindOf(old.Key) != op.ValueKind {
+	if !s.sampler.WantsWrites() || !s.sampler.Samples(s.table.partitions.Of(old.Key), hash) {
 		return
 	}
 	e := forecast.Event{Hash: hash, Time: s.table.clock.now, Found: old.Stamp != 0}
@@ -58,7 +57,9 @@ func (s *Sampling) noteChange(why cause, old *lru.Ref, hash uint64, next *lru.It
 
 // noteAbsentDelete reports the delete of a key that does not exist. A larger cache might have had it.
 func (s *Sampling) noteAbsentDelete(old *lru.Ref) {
-	s.noteChange(removed, old, xxhash.Sum64(old.Key), &lru.Item{})
+	if s.table.kindOf(old.Key).has(ofClients) {
+		s.noteChange(removed, old, xxhash.Sum64(old.Key), &lru.Item{})
+	}
 }
 
 // Add completes an event with the facts of its record, and reports it.

@@ -18,7 +18,9 @@ import (
 
 // Table holds the records of a group. Its parts point to it, so it must not be copied.
 type Table struct {
-	kinds *kindTable // never changes
+	// These never change.
+	kinds         *kindTable
+	followerKinds []op.RecordKind // those whose rows have a follower
 
 	// These are the same on all replicas, and in snapshots.
 	hash     op.Hash          // never changes
@@ -68,6 +70,7 @@ func New(c Config) *Table {
 		c.Observers = observe.New(0, nil)
 	}
 	t := &Table{kinds: &kinds, hash: c.Hash, cache: lru.NewIn(c.Memory), memory: c.Memory, partitions: eviction.NewPartitions()}
+	t.followerKinds = kinds.withFollowers()
 	t.observers = c.Observers
 	t.feed = c.Observers.Feed()
 	t.clock = Clock{table: t, now: c.Time}

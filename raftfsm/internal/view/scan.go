@@ -25,7 +25,7 @@ func (v *View) Page(slot uint16, attached bool, after, prefix []byte, limit, loo
 	return page, v.lend(next), looked
 }
 
-// EmptySlots implements op.ScanGuide.
+// EmptySlots implements op.GroupView.
 func (v *View) EmptySlots(o *op.Scan) func(slot uint16) bool {
 	db, known := database.OfPrefix(o.Prefix)
 	switch code := o.Code(); {
