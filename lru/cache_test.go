@@ -177,11 +177,11 @@ func TestPutCopiesTheKey(t *testing.T) {
 func TestHighestSlot(t *testing.T) {
 	t.Parallel()
 	c := New()
-	c.Put(MaxSlot, nil, Item{Value: []byte("v")})
-	if it, ok := c.Get(MaxSlot, []byte{}); !ok || string(it.Value) != "v" {
+	c.Put(maxSlot, nil, Item{Value: []byte("v")})
+	if it, ok := c.Get(maxSlot, []byte{}); !ok || string(it.Value) != "v" {
 		t.Errorf("Get = %v, %v, want the value v", it, ok)
 	}
-	if got := slices.Collect(c.Slots()); !slices.Equal(got, []uint16{MaxSlot}) {
+	if got := slices.Collect(c.Slots()); !slices.Equal(got, []uint16{maxSlot}) {
 		t.Errorf("slots %v, want the highest one only", got)
 	}
 	if got, want := c.Bytes(), int64(0+1+Overhead); got != want {

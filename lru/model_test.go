@@ -285,7 +285,7 @@ var (
 			Protected: rapid.SampledFrom([]bool{false, false, false, true}).Draw(t, "protected"),
 			Sticky:    rapid.SampledFrom([]bool{false, false, true}).Draw(t, "sticky"),
 			Used:      rapid.Bool().Draw(t, "used"),
-			Kind:      rapid.SampledFrom([]uint8{0, 0, 1, EventKind, MaxKind}).Draw(t, "kind"),
+			Kind:      rapid.SampledFrom([]uint8{0, 0, 1, EventKind, maxKind}).Draw(t, "kind"),
 			Stamp:     rapid.Uint64().Draw(t, "ignored stamp"),
 		}
 	})

@@ -97,7 +97,7 @@ func TestPagesCoverASlot(t *testing.T) {
 				want := map[string]int{}
 				every := rapid.SampledFrom([]int{2, 100}).Draw(t, "one of so many is asked for")
 				others := rapid.Bool().Draw(t, "others")
-				kinds := map[bool]uint8{others: MaxKind, !others: 0} // asked for: true
+				kinds := map[bool]uint8{others: maxKind, !others: 0} // asked for: true
 				for i := range rapid.IntRange(0, 500).Draw(t, "keys") {
 					asked := i%every == 0
 					key := fmt.Appendf(nil, "%c%04d", map[bool]byte{true: 'a', false: 'b'}[asked], i)

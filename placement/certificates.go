@@ -11,8 +11,8 @@ type Certificate struct {
 }
 
 const (
-	// MaxRevoked is how many revoked certificates that have not ended a cluster can have.
-	MaxRevoked = 1000
+	// maxRevoked is how many revoked certificates that have not ended a cluster can have.
+	maxRevoked = 1000
 	// maxUsed is how many certificates the map has of each node: the one in use, and some that it has replaced.
 	maxUsed   = 4
 	maxSerial = 40 // hexadecimal digits: 20 bytes, see RFC 5280
@@ -35,7 +35,7 @@ func (m Map) WithRevoked(c Certificate, now int64) (Map, error) {
 		return m, nil
 	}
 	revoked := slices.DeleteFunc(slices.Clone(m.Revoked), func(old Certificate) bool { return old.Ends < now })
-	if len(revoked) >= MaxRevoked {
+	if len(revoked) >= maxRevoked {
 		return m, refuse("certificates", "%d are revoked, the limit: replace the CA", len(revoked))
 	}
 	m.Revoked = append(revoked, c)

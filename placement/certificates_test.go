@@ -17,7 +17,7 @@ func TestRevokedCertificatesAreForgottenWhenTheyHaveEnded(t *testing.T) {
 		m = next
 		return err
 	}
-	for i := range MaxRevoked {
+	for i := range maxRevoked {
 		if err := revoke(fmt.Sprintf("%x", i), 100+int64(i), 50); err != nil {
 			t.Fatal(err)
 		}
@@ -29,7 +29,7 @@ func TestRevokedCertificatesAreForgottenWhenTheyHaveEnded(t *testing.T) {
 	if err := revoke("ffff", 5000, 50); err == nil {
 		t.Error("there is no limit")
 	}
-	if err := revoke("ffff", 5000, 110); err != nil || len(m.Revoked) != MaxRevoked-10+1 || m.Revoked[0].Serial != "a" {
+	if err := revoke("ffff", 5000, 110); err != nil || len(m.Revoked) != maxRevoked-10+1 || m.Revoked[0].Serial != "a" {
 		t.Errorf("%v, %d are revoked", err, len(m.Revoked))
 	}
 	for _, serial := range []string{"", "xyz", "AB", fmt.Sprintf("%041x", 1)} {
@@ -75,7 +75,7 @@ func TestCertificatesOfANodeAreRevokedWithIt(t *testing.T) {
 	if got := fmt.Sprint(left.Used); got != "[{a1 100 a} {c1 100 c}]" || len(m.Used) != maxUsed+2 {
 		t.Errorf("the others use %s", got)
 	}
-	m.Revoked = make([]Certificate, MaxRevoked)
+	m.Revoked = make([]Certificate, maxRevoked)
 	for i := range m.Revoked {
 		m.Revoked[i] = Certificate{Serial: fmt.Sprintf("%x", 0x1000+i), Ends: 1000}
 	}

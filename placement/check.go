@@ -125,8 +125,8 @@ func (m Map) checkReplicas(g Group) error {
 	switch {
 	case len(g.Replicas) < 1 || len(g.Replicas) > MaxReplicas:
 		return refuse("replicas", "group %d has %d; there must be 1 to %d", g.ID, len(g.Replicas), MaxReplicas)
-	case len(g.Readers) > MaxReaders+MaxReplicas: // voters can become readers, before other readers go
-		return refuse("readers", "group %d has %d; there must be at most %d", g.ID, len(g.Readers), MaxReaders+MaxReplicas)
+	case len(g.Readers) > maxReaders+MaxReplicas: // voters can become readers, before other readers go
+		return refuse("readers", "group %d has %d; there must be at most %d", g.ID, len(g.Readers), maxReaders+MaxReplicas)
 	}
 	members := g.Members()
 	for i, r := range members {

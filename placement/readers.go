@@ -9,8 +9,8 @@ import (
 // A reader is a replica without a vote. It gets the whole log, so clients near it need not read far away. It does not count
 // for a majority, never leads, and is no copy by which a group could survive a loss.
 
-// MaxReaders is how many readers a group can have in all zones together.
-const MaxReaders = 16
+// maxReaders is how many readers a group can have in all zones together.
+const maxReaders = 16
 
 // ZoneReaders says how many readers each group should have in a zone. A group that has a warm voter there needs none.
 type ZoneReaders struct {
@@ -20,8 +20,8 @@ type ZoneReaders struct {
 
 // WithReaders changes how many readers each group should have in a zone. The zone may have no nodes yet.
 func (m Map) WithReaders(zone string, count int) (Map, error) {
-	if count < 0 || count > MaxReaders {
-		return m, refuse("readers", "is %d; it must lie between 0 and %d", count, MaxReaders)
+	if count < 0 || count > maxReaders {
+		return m, refuse("readers", "is %d; it must lie between 0 and %d", count, maxReaders)
 	}
 	i, found := slices.BinarySearchFunc(m.Readers, zone, func(z ZoneReaders, zone string) int { return strings.Compare(z.Zone, zone) })
 	if found && m.Readers[i].Count == count || !found && count == 0 {
@@ -52,8 +52,8 @@ func (m Map) checkZones() error {
 			return refuse("zone", "is %.100q; it must have 1 to %d of the characters A-Z, a-z, 0-9, '.', '_' and '-'", z.Zone, maxNodeID)
 		case i > 0 && z.Zone <= m.Readers[i-1].Zone:
 			return refuse("zones", "%s comes after %s; they must ascend", z.Zone, m.Readers[i-1].Zone)
-		case z.Count < 1 || sum > MaxReaders:
-			return refuse("readers", "zone %s has %d, and all zones have %d; each group can have 1 to %d", z.Zone, z.Count, sum, MaxReaders)
+		case z.Count < 1 || sum > maxReaders:
+			return refuse("readers", "zone %s has %d, and all zones have %d; each group can have 1 to %d", z.Zone, z.Count, sum, maxReaders)
 		}
 	}
 	return nil

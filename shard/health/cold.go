@@ -10,11 +10,11 @@ import (
 // This file checks the copies that a group has in memory. The map says which replicas should be cold, and a status which ones are.
 // See docs/decisions/0111-cold-replicas.md.
 
-// OnlyOnDisk reports whether a replica is cold or still waking.
-func OnlyOnDisk(r clusterop.ReplicaStatus) bool { return r.Cold || r.Waking }
+// onlyOnDisk reports whether a replica is cold or still waking.
+func onlyOnDisk(r clusterop.ReplicaStatus) bool { return r.Cold || r.Waking }
 
-// Position returns how far a replica is in its log: the index that it has applied, or would have if it were warm.
-func Position(r clusterop.ReplicaStatus) uint64 { return max(r.Applied, r.Stored) }
+// position returns how far a replica is in its log: the index that it has applied, or would have if it were warm.
+func position(r clusterop.ReplicaStatus) uint64 { return max(r.Applied, r.Stored) }
 
 // checkMemoryCopies adds the problems of a group that takes writes.
 func (d *diagnosis) checkMemoryCopies(g placement.Group) {
@@ -28,13 +28,13 @@ func (d *diagnosis) checkMemoryCopies(g placement.Group) {
 		r := ReplicaIn(s, g.ID)
 		switch {
 		case inQuarantine(r.Role):
-		case OnlyOnDisk(r) && !g.IsCold(node):
+		case onlyOnDisk(r) && !g.IsCold(node):
 			unwoken = append(unwoken, node)
-		case !OnlyOnDisk(r) && !r.Dormant && (r.Role == RoleLeader || r.Role == RoleFollower):
+		case !onlyOnDisk(r) && !r.Dormant && (r.Role == RoleLeader || r.Role == RoleFollower):
 			loaded = append(loaded, node)
 		}
 	}
-	if leader.Role == "" || OnlyOnDisk(leader) {
+	if leader.Role == "" || onlyOnDisk(leader) {
 		return
 	}
 	if len(loaded) == 1 && len(g.Cold)+len(unwoken) > 0 {
@@ -67,7 +67,7 @@ func (d *diagnosis) loading(group uint64, serving []string) (nodes []string) {
 // anyCanLead reports whether one of the nodes has a group in memory, and space on its disk.
 func (d *diagnosis) anyCanLead(group uint64, nodes []string) bool {
 	return slices.ContainsFunc(nodes, func(node string) bool {
-		return d.nodes[node].State != StateFull && !OnlyOnDisk(ReplicaIn(d.nodes[node], group))
+		return d.nodes[node].State != StateFull && !onlyOnDisk(ReplicaIn(d.nodes[node], group))
 	})
 }
 
@@ -76,7 +76,7 @@ func rolesFollowed(m placement.Map, answers []clusterop.NodeStatus) bool {
 	for _, s := range answers {
 		for _, r := range s.Replicas {
 			g, known := m.Group(r.Group)
-			if known && r.Role != RoleStarting && !inQuarantine(r.Role) && OnlyOnDisk(r) != g.IsCold(s.Node) {
+			if known && r.Role != RoleStarting && !inQuarantine(r.Role) && onlyOnDisk(r) != g.IsCold(s.Node) {
 				return false
 			}
 		}

@@ -88,7 +88,7 @@ func TestDiagnosisKnowsColdReplicas(t *testing.T) {
 		if !slices.EqualFunc(got, test.want, strings.HasPrefix) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
-		if needed := GroupsNeeding("n1", m, nodes); !slices.Equal(needed, test.needed) {
+		if needed := groupsNeeding("n1", m, nodes); !slices.Equal(needed, test.needed) {
 			t.Errorf("%s: groups %v need n1, want %v", name, needed, test.needed)
 		}
 	}

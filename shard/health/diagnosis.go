@@ -184,7 +184,7 @@ func (d *diagnosis) checkGroup(group uint64, voters []string) {
 			behind = append(behind, node)
 		}
 	}
-	unled := leader.Role == "" || OnlyOnDisk(leader)
+	unled := leader.Role == "" || onlyOnDisk(leader)
 	loading := d.loading(group, serving)
 	switch {
 	case len(voters) == 0:
@@ -225,7 +225,7 @@ func (d *diagnosis) leader(group uint64) (leader clusterop.ReplicaStatus) {
 
 // follows reports whether a replica is the leader, or hears from it and is close behind.
 func follows(r, leader clusterop.ReplicaStatus) bool {
-	return (r.Role == RoleLeader || r.Role == RoleFollower) && !r.Dormant && r.Term >= leader.Term && Position(r)+CloseBehind >= leader.Commit
+	return (r.Role == RoleLeader || r.Role == RoleFollower) && !r.Dormant && r.Term >= leader.Term && position(r)+CloseBehind >= leader.Commit
 }
 
 // voters returns how many replicas of a group vote. The cluster map can be ahead of the leader in that.

@@ -177,7 +177,7 @@ func TestLongListsOfNamesAreCut(t *testing.T) {
 	for id := range uint64(20) {
 		groups = append(groups, id+1)
 	}
-	if got, want := GroupNames(groups), "groups 1, 2, 3, 4, 5, 6, 7, 8 and 12 more"; got != want {
+	if got, want := groupNames(groups), "groups 1, 2, 3, 4, 5, 6, 7, 8 and 12 more"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -165,7 +165,7 @@ func (c *StopCheck) look(ctx context.Context) ([]clusterop.NodeStatus, error) {
 			away = append(away, s.Node)
 		}
 	}
-	groups := GroupsNeeding(c.Self, *c.Map(), answers)
+	groups := groupsNeeding(c.Self, *c.Map(), answers)
 	if len(groups) == 0 {
 		return answers, nil
 	}
@@ -173,5 +173,5 @@ func (c *StopCheck) look(ctx context.Context) ([]clusterop.NodeStatus, error) {
 	if len(away) > 0 {
 		cause = ", since " + names(away) + plural(len(away), " is", " are") + " stopping or down"
 	}
-	return answers, op.Unavailable("%s must not stop: %s would have no working majority%s; see ringraft cluster status", c.Self, GroupNames(groups), cause)
+	return answers, op.Unavailable("%s must not stop: %s would have no working majority%s; see ringraft cluster status", c.Self, groupNames(groups), cause)
 }

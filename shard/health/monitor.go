@@ -122,7 +122,7 @@ func (m *Monitor) Trouble(group uint64) string {
 	if why := m.ProblemOf(group); why != "" {
 		return why
 	}
-	return GroupNames([]uint64{group}) + " has no leader now"
+	return groupNames([]uint64{group}) + " has no leader now"
 }
 
 // ProblemOf says why a group takes no writes, or returns "" if this node knows of no reason.

@@ -33,8 +33,8 @@ func AwaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint
 	return groups
 }
 
-// GroupsNeeding returns the groups that have no working majority without a node, or no copy in memory.
-func GroupsNeeding(self string, m placement.Map, answers []clusterop.NodeStatus) (groups []uint64) {
+// groupsNeeding returns the groups that have no working majority without a node, or no copy in memory.
+func groupsNeeding(self string, m placement.Map, answers []clusterop.NodeStatus) (groups []uint64) {
 	if len(m.Nodes) < 3 {
 		return nil
 	}
@@ -49,7 +49,7 @@ func GroupsNeeding(self string, m placement.Map, answers []clusterop.NodeStatus)
 			s := d.nodes[node]
 			if r := ReplicaIn(s, id); node != self && (s.State == StateUp || s.State == StateSlow) && follows(r, leader) && r.Reason == "" {
 				working++
-				warm = warm || !OnlyOnDisk(r)
+				warm = warm || !onlyOnDisk(r)
 			}
 		}
 		working -= len(voters) - d.voters(id) // those may have no vote yet

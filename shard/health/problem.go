@@ -115,7 +115,7 @@ type Problem struct {
 // String says in one sentence what is wrong and what to do. The sentence does not change while the
 // problem lasts.
 func (p Problem) String() string {
-	groups, nodes := GroupNames(p.Groups), names(p.Nodes)
+	groups, nodes := groupNames(p.Groups), names(p.Nodes)
 	groupsHave := GroupsHave(p.Groups)
 	silence := nodes + plural(len(p.Nodes), " does not answer; start it again", " do not answer; start them again")
 	switch p.Cause {
@@ -195,8 +195,8 @@ func plural(n int, one, many string) string {
 	return many
 }
 
-// GroupNames returns "group 1", "groups 1, 2 and meta" or "the meta group".
-func GroupNames(groups []uint64) string {
+// groupNames returns "group 1", "groups 1, 2 and meta" or "the meta group".
+func groupNames(groups []uint64) string {
 	var all []string
 	for _, id := range groups {
 		if id != meta.Group {
@@ -217,7 +217,7 @@ func GroupNames(groups []uint64) string {
 
 // GroupsHave returns "group 1 has" or "groups 1 and 2 have".
 func GroupsHave(groups []uint64) string {
-	return GroupNames(groups) + plural(len(groups), " has", " have")
+	return groupNames(groups) + plural(len(groups), " has", " have")
 }
 
 // maxNames is the maximum number of names in a sentence.

@@ -78,7 +78,7 @@ func roles(answers []clusterop.NodeStatus) (awake, cold map[placement.Site]bool)
 		for _, r := range s.Replicas {
 			site := placement.Site{Group: r.Group, Node: s.Node}
 			leader, led := leaders[r.Group]
-			cold[site] = OnlyOnDisk(r)
+			cold[site] = onlyOnDisk(r)
 			awake[site] = !cold[site] && led && follows(r, leader)
 		}
 	}

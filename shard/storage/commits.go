@@ -24,7 +24,7 @@ type commitStore interface {
 // SaveCommits notes which entries are committed. It does not sync, so a power cut may leave an older note, or none.
 func (r *Replica) SaveCommits(encoded []byte) error {
 	if r.isClosed() {
-		return ErrClosed
+		return errClosed
 	}
 	return r.commits.save(encoded)
 }

@@ -42,8 +42,8 @@ func TestOpenRefuses(t *testing.T) {
 		want    error
 		says    string
 	}{
-		"another node's directory": {identity(`{"format": 1, "node": "n2", ` + incarnation + `}`), ErrForeign, "n2"},
-		"a newer format":           {identity(`{"format": 3, "node": "n1", "more": []}`), ErrNewer, "this program knows 2"},
+		"another node's directory": {identity(`{"format": 1, "node": "n2", ` + incarnation + `}`), errForeign, "n2"},
+		"a newer format":           {identity(`{"format": 3, "node": "n1", "more": []}`), errNewer, "this program knows 2"},
 		"no JSON":                  {identity(`{"format": 1, "no`), ErrDamaged, adviseRestore},
 		"an empty file":            {identity(``), ErrDamaged, adviseRestore},
 		"an oversized file":        {identity(strings.Repeat(" ", maxIdentity+1)), ErrDamaged, "more than"},
@@ -98,8 +98,8 @@ func TestRefusedDirectoryIsNotLeftLocked(t *testing.T) {
 	path := t.TempDir()
 	openDir(t, path).Close()
 	for range 2 {
-		if _, err := Open(path, Config{Node: "n2"}); !errors.Is(err, ErrForeign) {
-			t.Fatalf("err = %v, want %v", err, ErrForeign)
+		if _, err := Open(path, Config{Node: "n2"}); !errors.Is(err, errForeign) {
+			t.Fatalf("err = %v, want %v", err, errForeign)
 		}
 	}
 }
@@ -153,8 +153,8 @@ func TestFormOnce(t *testing.T) {
 		"another cluster": d.Form("c2", members),
 		"another member":  d.Form("c1", more),
 	} {
-		if !errors.Is(err, ErrFormed) {
-			t.Errorf("%s: err = %v, want %v", name, err, ErrFormed)
+		if !errors.Is(err, errFormed) {
+			t.Errorf("%s: err = %v, want %v", name, err, errFormed)
 		}
 	}
 }
@@ -209,14 +209,14 @@ func TestCloseTwice(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := r.Logs.StoreLog(entry(1, 1, 10)); !errors.Is(err, ErrClosed) {
-			t.Errorf("store after close: err = %v, want %v", err, ErrClosed)
+		if err := r.Logs.StoreLog(entry(1, 1, 10)); !errors.Is(err, errClosed) {
+			t.Errorf("store after close: err = %v, want %v", err, errClosed)
 		}
-		if err := r.Stable.SetUint64([]byte("k"), 1); !errors.Is(err, ErrClosed) {
-			t.Errorf("set after close: err = %v, want %v", err, ErrClosed)
+		if err := r.Stable.SetUint64([]byte("k"), 1); !errors.Is(err, errClosed) {
+			t.Errorf("set after close: err = %v, want %v", err, errClosed)
 		}
-		if _, err := d.OpenReplica(1, 1); !errors.Is(err, ErrClosed) {
-			t.Errorf("open after close: err = %v, want %v", err, ErrClosed)
+		if _, err := d.OpenReplica(1, 1); !errors.Is(err, errClosed) {
+			t.Errorf("open after close: err = %v, want %v", err, errClosed)
 		}
 	})
 }
@@ -237,7 +237,7 @@ func FuzzDecodeIdentity(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		id, err := decodeIdentity(b)
 		if err != nil {
-			if !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNewer) {
+			if !errors.Is(err, ErrDamaged) && !errors.Is(err, errNewer) {
 				t.Fatalf("err = %v, want one that says what it is", err)
 			}
 			return

@@ -19,7 +19,7 @@ func TestOutdatedReplicasGoIntoQuarantine(t *testing.T) {
 	}{
 		{OnDisk, killed, false}, {OnDisk, powerCut, false},
 		{InSystem, stopped, false}, {InSystem, killed, false}, {InSystem, powerCut, true},
-		{InMemory, stopped, false}, {InMemory, killed, true}, {InMemory, powerCut, true},
+		{inMemory, stopped, false}, {inMemory, killed, true}, {inMemory, powerCut, true},
 	} {
 		path, copied := t.TempDir(), t.TempDir()
 		d, err := Open(path, testConfig())
@@ -99,7 +99,7 @@ func TestAFailedStartRemembersThatEntriesAreLost(t *testing.T) {
 func TestAHigherDurabilityDoesNotHideLostEntries(t *testing.T) {
 	t.Parallel()
 	d := openDir(t, t.TempDir())
-	if err := errors.Join(d.SetDurability(InMemory), d.logs.Close()); err != nil { // as after a loss, the log refuses writes
+	if err := errors.Join(d.SetDurability(inMemory), d.logs.Close()); err != nil { // as after a loss, the log refuses writes
 		t.Fatal(err)
 	}
 	d.noteLoss()
@@ -113,11 +113,11 @@ func TestASecondCloseLeavesTheNextOwnerAlone(t *testing.T) {
 	t.Parallel()
 	path := t.TempDir()
 	first := openDir(t, path)
-	if err := errors.Join(first.SetDurability(InMemory), first.Close()); err != nil {
+	if err := errors.Join(first.SetDurability(inMemory), first.Close()); err != nil {
 		t.Fatal(err)
 	}
 	next := openDir(t, path)
-	if err := errors.Join(next.SetDurability(InMemory), first.Close()); err != nil {
+	if err := errors.Join(next.SetDurability(inMemory), first.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if lost, err := next.entriesLost(); !lost {

@@ -6,14 +6,14 @@ import "errors"
 var (
 	// ErrLocked: another process has the directory open.
 	ErrLocked = errors.New("locked by another process")
-	// ErrForeign: the directory belongs to another node.
-	ErrForeign = errors.New("belongs to another node")
-	// ErrNewer: a newer version of the program wrote it.
-	ErrNewer = errors.New("written in a newer format")
+	// errForeign: the directory belongs to another node.
+	errForeign = errors.New("belongs to another node")
+	// errNewer: a newer version of the program wrote it.
+	errNewer = errors.New("written in a newer format")
 	// ErrDamaged: something that was written is missing or not as it was written.
 	ErrDamaged = errors.New("damaged")
-	// ErrFormed: the node already belongs to a cluster.
-	ErrFormed = errors.New("already formed")
-	// ErrClosed: the replica or its directory was closed.
-	ErrClosed = errors.New("storage is closed")
+	// errFormed: the node already belongs to a cluster.
+	errFormed = errors.New("already formed")
+	// errClosed: the replica or its directory was closed.
+	errClosed = errors.New("storage is closed")
 )

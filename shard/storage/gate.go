@@ -27,7 +27,7 @@ func (g *gate) write(f func() error) error {
 	g.passing.RLock()
 	defer g.passing.RUnlock()
 	if g.isShut() {
-		return ErrClosed
+		return errClosed
 	}
 	if g.node.fault != nil {
 		f = g.faulty(f)

@@ -66,7 +66,7 @@ func loadIdentity(dir, node string, log LogKind) (Identity, error) {
 		return Identity{}, fmt.Errorf("%s: %w", identityFile, err)
 	}
 	if id.Node != node {
-		return Identity{}, fmt.Errorf("%w: %s; start that node with it, or choose another --data", ErrForeign, id.Node)
+		return Identity{}, fmt.Errorf("%w: %s; start that node with it, or choose another --data", errForeign, id.Node)
 	}
 	has := id.Log
 	if id.hasWAL() {
@@ -100,7 +100,7 @@ func decodeIdentity(b []byte) (Identity, error) {
 	var version struct{ Format int }
 	err := json.Unmarshal(b, &version)
 	if err == nil && version.Format > redisSlotsFormat {
-		return Identity{}, fmt.Errorf("%w: %d, this program knows %d; start the version that wrote it, or a later one", ErrNewer, version.Format, redisSlotsFormat)
+		return Identity{}, fmt.Errorf("%w: %d, this program knows %d; start the version that wrote it, or a later one", errNewer, version.Format, redisSlotsFormat)
 	}
 	var id Identity
 	if err == nil {

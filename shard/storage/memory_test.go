@@ -15,8 +15,8 @@ func TestMemoryOutlivesClose(t *testing.T) {
 	if err := m.Form("c1", members); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.Form("c2", members); !errors.Is(err, ErrFormed) {
-		t.Errorf("another cluster: err = %v, want %v", err, ErrFormed)
+	if err := m.Form("c2", members); !errors.Is(err, errFormed) {
+		t.Errorf("another cluster: err = %v, want %v", err, errFormed)
 	}
 	if err := m.Quarantine(1, "digest"); err != nil {
 		t.Fatal(err)
@@ -44,8 +44,8 @@ func TestMemoryOutlivesClose(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := crashed.Logs.StoreLog(entry(7, 1, 10)); !errors.Is(err, ErrClosed) {
-		t.Errorf("the crashed node wrote: err = %v, want %v", err, ErrClosed)
+	if err := crashed.Logs.StoreLog(entry(7, 1, 10)); !errors.Is(err, errClosed) {
+		t.Errorf("the crashed node wrote: err = %v, want %v", err, errClosed)
 	}
 	wantRange(t, r.Logs, 5, 6)
 	if term, err := r.Stable.GetUint64([]byte("CurrentTerm")); err != nil || term != 3 {

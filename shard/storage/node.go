@@ -72,7 +72,7 @@ func (n *node) Join(cluster string, members map[string]string, epoch uint64) err
 	case id.Cluster == cluster && maps.Equal(id.Members, members):
 		return nil
 	case id.Cluster != "":
-		return fmt.Errorf("form cluster %s: %w: node %s belongs to cluster %s", cluster, ErrFormed, id.Node, id.Cluster)
+		return fmt.Errorf("form cluster %s: %w: node %s belongs to cluster %s", cluster, errFormed, id.Node, id.Cluster)
 	}
 	id.Cluster, id.Members, id.Joined = cluster, maps.Clone(members), epoch
 	id.Format = formatOf(cluster)
@@ -91,7 +91,7 @@ func (n *node) OpenReplica(group, generation uint64) (*Replica, error) {
 	defer n.mu.Unlock()
 	id := ReplicaID{group, generation}
 	if n.replicas == nil {
-		return nil, fmt.Errorf("open replica %s: %w", id, ErrClosed)
+		return nil, fmt.Errorf("open replica %s: %w", id, errClosed)
 	}
 	if r := n.replicas[id]; r != nil && !r.isClosed() {
 		return nil, fmt.Errorf("open replica %s: it is open already", id)

@@ -22,8 +22,8 @@ const (
 	tokenBytes  = 32    // random ones
 )
 
-// ErrToken means that a text is no token, or that it does not open the files.
-var ErrToken = errors.New("the token is wrong: copy all of it")
+// errToken means that a text is no token, or that it does not open the files.
+var errToken = errors.New("the token is wrong: copy all of it")
 
 // Token lets a new node fetch its certificate.
 type Token struct{ secret []byte }
@@ -48,7 +48,7 @@ func ParseToken(text string) (Token, error) {
 	rest, found := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
 	secret, err := base64.RawURLEncoding.DecodeString(rest)
 	if !found || err != nil || len(secret) != tokenBytes {
-		return Token{}, ErrToken
+		return Token{}, errToken
 	}
 	return Token{secret}, nil
 }
@@ -63,7 +63,7 @@ func (t Token) ID() []byte { return t.derive("id") }
 func (t Token) Open(dir string, sealed []byte) error {
 	text, err := t.box().Open(nil, nil, sealed, nil)
 	if err != nil {
-		return ErrToken
+		return errToken
 	}
 	var given map[string][]byte
 	if err := json.Unmarshal(text, &given); err != nil {

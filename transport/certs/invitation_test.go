@@ -25,7 +25,7 @@ func TestOnlyTheTokenOpensAnInvitation(t *testing.T) {
 	for name, err := range map[string]error{
 		"another token": other.Open(dir, sealed), "another invitation": token.Open(dir, otherSealed), "changed on the way": token.Open(dir, changed), "nothing": token.Open(dir, nil),
 	} {
-		if !errors.Is(err, ErrToken) {
+		if !errors.Is(err, errToken) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

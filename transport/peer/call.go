@@ -23,7 +23,7 @@ func (n *Network) Call(ctx context.Context, node string, request []byte) ([]byte
 	defer cancel()
 	l, err := n.link(node)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
 	}
 	s, err := l.await(ctx, reconnectWait, false)
 	if err != nil {
@@ -57,13 +57,13 @@ func (n *Network) CallAt(ctx context.Context, addr string, request []byte) ([]by
 	defer cancel()
 	s, err := n.open(ctx, "", addr, forTraffic)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
 	}
 	c := newOutbound(newLink(n, addr), s)
 	var running sync.WaitGroup
 	running.Go(func() { _ = c.run() })
 	defer running.Wait()
-	defer c.end(ErrClosed)
+	defer c.end(errClosed)
 	return c.call(ctx, request)
 }
 

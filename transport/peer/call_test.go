@@ -31,7 +31,7 @@ func TestCall(t *testing.T) {
 	}
 	_, err := a.Call(t.Context(), "b", nil)
 	var remote *RemoteError
-	if !errors.As(err, &remote) || remote.Text != "nothing asked by a" || errors.Is(err, ErrUnreachable) {
+	if !errors.As(err, &remote) || remote.Text != "nothing asked by a" || errors.Is(err, errUnreachable) {
 		t.Errorf("the handler's error arrives as %v", err)
 	}
 }
@@ -65,7 +65,7 @@ func TestCallDeadlines(t *testing.T) {
 			_, err := a.Call(ctx, "b", nil)
 			took := time.Since(start)
 			cancel()
-			if err == nil || errors.Is(err, ErrUnreachable) || took != test.want {
+			if err == nil || errors.Is(err, errUnreachable) || took != test.want {
 				t.Errorf("%v allowed: %v after %v", test.allow, err, took)
 			}
 			if there := <-left; there != test.want {
@@ -113,7 +113,7 @@ func TestCallsAreBounded(t *testing.T) {
 			go func() { _, err := a.Call(t.Context(), "b", nil); errs <- err }()
 		}
 		synctest.Wait()
-		if _, err := a.Call(t.Context(), "b", nil); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "busy") {
+		if _, err := a.Call(t.Context(), "b", nil); !errors.Is(err, errUnreachable) || !strings.Contains(err.Error(), "busy") {
 			t.Errorf("a call too many: %v", err)
 		}
 		close(release)
@@ -143,7 +143,7 @@ func TestBrokenConnectionFailsWhatIsUnderWayAtOnce(t *testing.T) {
 		synctest.Wait()
 		within(t, 0, func() {
 			w.fabric.Reset("a", "b")
-			if err := <-errs; err == nil || errors.Is(err, ErrUnreachable) {
+			if err := <-errs; err == nil || errors.Is(err, errUnreachable) {
 				t.Errorf("err = %v, want one that leaves the outcome open", err)
 			}
 			<-cancelled
@@ -169,7 +169,7 @@ func TestCloseFailsCallsOnBothSides(t *testing.T) {
 					t.Error("a call ended without an error")
 				}
 			}
-			if _, err := nodes["b"].Call(t.Context(), "a", nil); !errors.Is(err, ErrUnreachable) || !errors.Is(err, ErrClosed) {
+			if _, err := nodes["b"].Call(t.Context(), "a", nil); !errors.Is(err, errUnreachable) || !errors.Is(err, errClosed) {
 				t.Errorf("a call after Close: %v", err)
 			}
 		})
@@ -184,8 +184,8 @@ func TestCallTooLargeToSend(t *testing.T) {
 			return make([]byte, 2000), nil
 		}})
 		_, err := a.Call(t.Context(), "b", make([]byte, 1000))
-		if !errors.Is(err, ErrUnreachable) {
-			t.Errorf("err = %v, want %v", err, ErrUnreachable)
+		if !errors.Is(err, errUnreachable) {
+			t.Errorf("err = %v, want %v", err, errUnreachable)
 		}
 		var said interface{ NotHandled() bool }
 		if !errors.As(err, &said) || !said.NotHandled() {
@@ -251,7 +251,7 @@ func TestAHandlerCanRefuseACall(t *testing.T) {
 	}})
 	a := w.node(t, Config{Self: in("a")})
 	for request, refused := range map[string]bool{"": true, "wrapped": false} {
-		if _, err := a.Call(t.Context(), "b", []byte(request)); errors.Is(err, ErrUnreachable) != refused || !strings.Contains(err.Error(), "b is starting") {
+		if _, err := a.Call(t.Context(), "b", []byte(request)); errors.Is(err, errUnreachable) != refused || !strings.Contains(err.Error(), "b is starting") {
 			t.Errorf("request %q: %v, want refused %v", request, err, refused)
 		}
 	}

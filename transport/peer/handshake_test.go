@@ -35,7 +35,7 @@ func TestMembership(t *testing.T) {
 		"another cluster":     {a: in("a"), b: Identity{Cluster: "d", Node: "b"}, message: errNotMember},
 		"not verified": {
 			a: in("a"), b: in("b"), verify: func(Identity) error { return unknown },
-			call: ErrUnreachable, message: ErrUnreachable,
+			call: errUnreachable, message: errUnreachable,
 		},
 		"not verified, of another cluster": {
 			a: in("a"), b: Identity{Cluster: "d", Node: "b"}, verify: func(Identity) error { return unknown }, message: errNotMember,
@@ -76,7 +76,7 @@ func TestRaftMessagesFromStrangersAreRefusedByTheReceiverToo(t *testing.T) {
 		}
 		conn := a.links["b"].current()
 		_, err := conn.exchange(t.Context(), kindVote, "b/1/1", func(b []byte) []byte { return appendRequest(b, &raft.RequestVoteRequest{}) })
-		if !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), errNotMember.Error()) || len(to.Consumer()) > 0 {
+		if !errors.Is(err, errUnreachable) || !strings.Contains(err.Error(), errNotMember.Error()) || len(to.Consumer()) > 0 {
 			t.Errorf("err = %v with %d messages delivered", err, len(to.Consumer()))
 		}
 	})
@@ -96,7 +96,7 @@ func TestWipedMemberIsRefusedLoudly(t *testing.T) {
 		wiped.Incarnation = "new-disk"
 		a := w.node(t, Config{Self: wiped})
 		_, err := a.Call(t.Context(), "b", nil)
-		if !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "its directory is another one") {
+		if !errors.Is(err, errUnreachable) || !strings.Contains(err.Error(), "its directory is another one") {
 			t.Errorf("the wiped node learns %v", err)
 		}
 		if book.count("level=ERROR") == 0 || book.count("incarnation=new-disk") == 0 {
@@ -126,7 +126,7 @@ func TestDialledNodeMustBeTheOneThatWasMeant(t *testing.T) {
 		}
 		defer a.Close()
 		_, err = a.Call(t.Context(), "b", nil)
-		if !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), `should be the address of node "b"`) {
+		if !errors.Is(err, errUnreachable) || !strings.Contains(err.Error(), `should be the address of node "b"`) {
 			t.Errorf("err = %v", err)
 		}
 	})

@@ -220,7 +220,7 @@ func (b openBeat) answer(ctx context.Context) (raft.RPCResponse, bool) {
 	case response := <-b.responses:
 		return response, true
 	case <-b.replica.ctx.Done():
-		return raft.RPCResponse{Error: ErrClosed}, true
+		return raft.RPCResponse{Error: errClosed}, true
 	case <-ctx.Done():
 		return raft.RPCResponse{}, false
 	}

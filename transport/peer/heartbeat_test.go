@@ -110,7 +110,7 @@ func TestEachHeartbeatHasItsOwnOutcome(t *testing.T) {
 			check(3, 2*time.Second, func(r raft.AppendEntriesResponse, err error) bool { return err == nil && r.Success }),
 			check(4, 5*time.Second, func(_ raft.AppendEntriesResponse, err error) bool { return errors.Is(err, errTimeout) }),
 			check(5, soon, func(_ raft.AppendEntriesResponse, err error) bool {
-				return errors.Is(err, ErrUnreachable) && strings.Contains(err.Error(), "no replica")
+				return errors.Is(err, errUnreachable) && strings.Contains(err.Error(), "no replica")
 			}),
 		} {
 			senders.Go(send)
@@ -145,7 +145,7 @@ func TestHeartbeatsEndWithTheirConnection(t *testing.T) {
 		}
 		go func() { _, err := beat(a, 2, 1); lost <- err }()
 		time.Sleep(time.Second)
-		if err := <-lost; !errors.Is(err, ErrUnreachable) {
+		if err := <-lost; !errors.Is(err, errUnreachable) {
 			t.Errorf("a heartbeat for nobody: %v", err)
 		}
 	})

@@ -96,7 +96,7 @@ func (l *link) run() {
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil {
-			l.down(ErrClosed)
+			l.down(errClosed)
 			return
 		}
 	}
@@ -190,7 +190,7 @@ func (l *link) await(ctx context.Context, patience time.Duration, evenGone bool)
 			return nil, l.unreachable(err)
 		}
 		if err != nil && expired == nil {
-			if patience == 0 || errors.Is(err, ErrClosed) {
+			if patience == 0 || errors.Is(err, errClosed) {
 				return nil, l.unreachable(err)
 			}
 			timer := time.NewTimer(patience)
@@ -202,7 +202,7 @@ func (l *link) await(ctx context.Context, patience time.Duration, evenGone bool)
 		case <-expired:
 			return nil, l.unreachable(err)
 		case <-l.net.ctx.Done():
-			return nil, l.unreachable(ErrClosed)
+			return nil, l.unreachable(errClosed)
 		case <-ctx.Done():
 			return nil, l.unreachable(context.Cause(ctx))
 		}
@@ -210,7 +210,7 @@ func (l *link) await(ctx context.Context, patience time.Duration, evenGone bool)
 }
 
 func (l *link) unreachable(reason error) error {
-	return fmt.Errorf("%w to node %q: %w", ErrUnreachable, l.node, reason)
+	return fmt.Errorf("%w to node %q: %w", errUnreachable, l.node, reason)
 }
 
 func (l *link) up(s *outbound) {

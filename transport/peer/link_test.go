@@ -101,7 +101,7 @@ func TestNothingIsKeptOfNodesThatLeft(t *testing.T) {
 		if len(a.links)+len(a.quiets)+len(a.conns) > 0 {
 			t.Errorf("%d links, %d quiet connections and %d others are left", len(a.links), len(a.quiets), len(a.conns))
 		}
-		wantError(t, call(), ErrUnreachable)
+		wantError(t, call(), errUnreachable)
 		left.Store(false)
 		w.node(t, Config{Self: in("b"), Handle: echo})
 		if err := call(); err != nil {
@@ -138,7 +138,7 @@ func TestSendersWaitForRoomUntilTheirDeadline(t *testing.T) {
 		for range cap(errs) {
 			err := <-errs
 			wantError(t, err, errTimeout)
-			if errors.Is(err, ErrUnreachable) {
+			if errors.Is(err, errUnreachable) {
 				refused++
 			}
 		}
@@ -229,7 +229,7 @@ func TestALastingRefusalIsLoggedOnce(t *testing.T) {
 		w.node(t, Config{Self: in("b"), Verify: func(Identity) error { return errors.New("unknown") }})
 		a := w.node(t, Config{Self: in("a"), Logger: book.logger()})
 		_, err := a.Call(t.Context(), "b", nil)
-		wantError(t, err, ErrUnreachable)
+		wantError(t, err, errUnreachable)
 		time.Sleep(time.Minute)
 		if n := book.count("level=ERROR"); n != 1 {
 			t.Errorf("%d lines in a minute, want 1", n)

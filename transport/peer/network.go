@@ -20,13 +20,13 @@ import (
 )
 
 var (
-	// ErrClosed means that the [Network], or the transport of a replica, is closed.
-	ErrClosed = errors.New("the network between nodes is closed")
+	// errClosed means that the [Network], or the transport of a replica, is closed.
+	errClosed = errors.New("the network between nodes is closed")
 
-	// ErrUnreachable means that a request was certainly not handled: there is no connection to the
+	// errUnreachable means that a request was certainly not handled: there is no connection to the
 	// node, or the node refused the request unread. Packages that do not import this one can
 	// recognize it by its method NotHandled.
-	ErrUnreachable error = notHandledError("not delivered")
+	errUnreachable error = notHandledError("not delivered")
 
 	errNotMember    = errors.New("this node and the other one are not members of the same cluster")
 	errSelfChanged  = errors.New("this node has joined a cluster and reconnects")
@@ -115,7 +115,7 @@ func (n *Network) Close() error {
 	n.mu.Lock()
 	n.closed = true
 	n.mu.Unlock()
-	n.stop(ErrClosed)
+	n.stop(errClosed)
 	err := n.cfg.Listener.Close()
 	n.dropAll()
 	n.wg.Wait()
@@ -162,10 +162,10 @@ func (n *Network) Transport(id raft.ServerID, check func(from string, message an
 	}
 	n.mu.Unlock()
 	if before != nil {
-		before.stop(ErrClosed)
+		before.stop(errClosed)
 	}
 	if closed {
-		r.stop(ErrClosed)
+		r.stop(errClosed)
 	}
 	return r
 }
@@ -242,7 +242,7 @@ func (n *Network) AwaitHandled(ctx context.Context, id raft.ServerID) error {
 	case <-handled:
 		return nil
 	case <-r.ctx.Done():
-		return ErrClosed
+		return errClosed
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -287,7 +287,7 @@ func (n *Network) link(node string) (*link, error) {
 	l, closed := n.links[node], n.closed
 	n.mu.RUnlock()
 	if closed {
-		return nil, ErrClosed
+		return nil, errClosed
 	}
 	if l != nil {
 		return l, nil
@@ -295,7 +295,7 @@ func (n *Network) link(node string) (*link, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.closed {
-		return nil, ErrClosed
+		return nil, errClosed
 	}
 	if l = n.links[node]; l == nil {
 		l = newLink(n, node)
@@ -327,7 +327,7 @@ func (n *Network) track(c net.Conn) error {
 	defer n.mu.Unlock()
 	if n.closed {
 		_ = c.Close()
-		return ErrClosed
+		return errClosed
 	}
 	n.conns[c] = struct{}{}
 	return nil

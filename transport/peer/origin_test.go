@@ -22,7 +22,7 @@ func TestMemberIsReachedWhileItsNameLeadsNowhere(t *testing.T) {
 	w.addrs["b"] = strings.Replace(w.addrs["b"], "127.0.0.1", "b.invalid", 1)
 	w.mu.Unlock()
 	_, err := a.Call(t.Context(), "b", nil)
-	wantError(t, err, ErrUnreachable)
+	wantError(t, err, errUnreachable)
 
 	if _, err := b.Call(t.Context(), "a", nil); err != nil {
 		t.Fatal(err)

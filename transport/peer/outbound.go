@@ -137,7 +137,7 @@ func (c *outbound) deliver(f frame) error {
 	case kindReply:
 		a.payload = f.payload
 	case kindRefused:
-		a.err = fmt.Errorf("%w: %w", ErrUnreachable, &RemoteError{Node: c.link.node, Text: string(f.payload)})
+		a.err = fmt.Errorf("%w: %w", errUnreachable, &RemoteError{Node: c.link.node, Text: string(f.payload)})
 	case kindFailed:
 		a.err = &RemoteError{Node: c.link.node, Text: string(f.payload)}
 	default:

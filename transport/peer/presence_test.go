@@ -272,7 +272,7 @@ func TestCallsDoNotWaitForANodeThatIsGone(t *testing.T) {
 		time.Sleep(time.Minute)
 		within(t, 0, func() {
 			_, err := a.Call(t.Context(), "b", nil)
-			wantError(t, err, ErrUnreachable)
+			wantError(t, err, errUnreachable)
 		})
 	})
 }

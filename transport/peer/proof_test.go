@@ -128,7 +128,7 @@ func TestNodeTellsNothingToAnImpostor(t *testing.T) {
 					return nil
 				}})
 				a := w.node(t, Config{Self: in("a"), Certs: nodeCerts(t, ours, "a")})
-				if _, err := a.Call(t.Context(), "b", nil); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), test.want) {
+				if _, err := a.Call(t.Context(), "b", nil); !errors.Is(err, errUnreachable) || !strings.Contains(err.Error(), test.want) {
 					t.Errorf("err = %v, want %q", err, test.want)
 				}
 			})
@@ -141,7 +141,7 @@ func TestPlainNodeIsToldByTheLog(t *testing.T) {
 		w, book := newFabricTown(), newLogBook()
 		w.node(t, Config{Self: in("b"), Certs: nodeCerts(t, issuer.New(t), "b"), Logger: book.logger()})
 		a := w.node(t, Config{Self: in("a")})
-		if _, err := a.Call(t.Context(), "b", nil); !errors.Is(err, ErrUnreachable) {
+		if _, err := a.Call(t.Context(), "b", nil); !errors.Is(err, errUnreachable) {
 			t.Errorf("err = %v", err)
 		}
 		if book.count("start all nodes with them") == 0 {
@@ -231,7 +231,7 @@ func TestRevokedNodeIsCutOff(t *testing.T) {
 		time.Sleep(time.Second) // the links notice that their connections have ended
 		for _, pair := range pairs {
 			err := call(pair[0], pair[1])
-			if cut := pair[0] == "c" || pair[1] == "c"; cut != errors.Is(err, ErrUnreachable) || !cut && err != nil {
+			if cut := pair[0] == "c" || pair[1] == "c"; cut != errors.Is(err, errUnreachable) || !cut && err != nil {
 				t.Errorf("%s calls %s: %v", pair[0], pair[1], err)
 			}
 		}

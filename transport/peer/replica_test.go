@@ -207,7 +207,7 @@ func TestUnknownReplicaIsAnErrorThatIsNoVote(t *testing.T) {
 		var response raft.RequestPreVoteResponse
 		within(t, 0, func() {
 			err := from.RequestPreVote("b/9/1", "b/9/1", &raft.RequestPreVoteRequest{}, &response)
-			wantError(t, err, ErrUnreachable)
+			wantError(t, err, errUnreachable)
 			// raft counts a text with these words as a granted pre-vote.
 			if strings.Contains(fmt.Sprint(err), "unexpected command") {
 				t.Errorf("err = %v", err)
@@ -270,7 +270,7 @@ func TestBusyReplicaStopsNoOther(t *testing.T) {
 			synctest.Wait()
 		}
 		within(t, 0, func() {
-			if err := ask("b/1/1"); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "queue is full") {
+			if err := ask("b/1/1"); !errors.Is(err, errUnreachable) || !strings.Contains(err.Error(), "queue is full") {
 				t.Errorf("a full queue answers %v", err)
 			}
 			if err := ask("b/2/1"); err != nil {
@@ -279,7 +279,7 @@ func TestBusyReplicaStopsNoOther(t *testing.T) {
 		})
 		full := 0
 		for range 4 {
-			if err := <-waiting; errors.Is(err, ErrUnreachable) {
+			if err := <-waiting; errors.Is(err, errUnreachable) {
 				full++
 			} else {
 				wantError(t, err, errTimeout)
@@ -309,7 +309,7 @@ func TestClosedReplicaAnswersAtOnceAndItsNeighbourStays(t *testing.T) {
 			if err := <-waiting; err == nil {
 				t.Error("a message for a replica that closed was answered")
 			}
-			if err := from.RequestVote("b/1/1", "", &raft.RequestVoteRequest{}, &raft.RequestVoteResponse{}); !errors.Is(err, ErrUnreachable) {
+			if err := from.RequestVote("b/1/1", "", &raft.RequestVoteRequest{}, &raft.RequestVoteResponse{}); !errors.Is(err, errUnreachable) {
 				t.Errorf("the closed replica answers %v", err)
 			}
 			if err := from.RequestVote("b/2/1", "", &raft.RequestVoteRequest{}, &raft.RequestVoteResponse{}); err != nil {
@@ -360,10 +360,10 @@ func TestVotesFailAtOnceAndAppendsWaitForTheReconnect(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if took, err := voteTakes(from); !errors.Is(err, ErrUnreachable) || took != 0 {
+		if took, err := voteTakes(from); !errors.Is(err, errUnreachable) || took != 0 {
 			t.Errorf("vote without a connection: %v after %v", err, took)
 		}
-		if took, err := appendTakes(); !errors.Is(err, ErrUnreachable) || took != 500*time.Millisecond {
+		if took, err := appendTakes(); !errors.Is(err, errUnreachable) || took != 500*time.Millisecond {
 			t.Errorf("append without a connection: %v after %v, want 500ms", err, took)
 		}
 
@@ -384,7 +384,7 @@ func TestRedialsAreSpacedOut(t *testing.T) {
 			dials = append(dials, time.Now())
 			return "b", true
 		}})
-		if _, err := n.Call(t.Context(), "b", nil); !errors.Is(err, ErrUnreachable) {
+		if _, err := n.Call(t.Context(), "b", nil); !errors.Is(err, errUnreachable) {
 			t.Fatal(err)
 		}
 		time.Sleep(20 * time.Second)

@@ -49,7 +49,7 @@ func TestMessagesWithoutRoomAreRefusedAndConnectionsStay(t *testing.T) {
 		}
 		for _, size := range []int{mib, 2 * mib} {
 			err := call(size)
-			wantError(t, err, ErrUnreachable)
+			wantError(t, err, errUnreachable)
 			if err != nil && !strings.Contains(err.Error(), errNoRoom.Error()) {
 				t.Errorf("%d bytes more: %v", size, err)
 			}

@@ -45,7 +45,7 @@ func (r *replica) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, reques
 	case <-turn.C:
 		return fmt.Errorf("sending a snapshot to node %q: %w: others are on their way", node, errBusy)
 	case <-r.ctx.Done():
-		return ErrClosed
+		return errClosed
 	}
 	s, err := n.open(r.ctx, node, "", forSnapshot)
 	if err != nil {
@@ -148,7 +148,7 @@ func (n *Network) takeSnapshot(s *stream, from From) error {
 		_, err := s.Write(appendFrame(nil, k, 0, "", encode))
 		return errors.Join(response.Error, err)
 	case <-replica.ctx.Done():
-		return ErrClosed
+		return errClosed
 	}
 }
 

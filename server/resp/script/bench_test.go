@@ -18,7 +18,7 @@ func BenchmarkScripts(b *testing.B) {
 			return cjson.encode(options)`},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			s, err := Compile(c.text)
+			s, err := compile(c.text)
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -13,10 +13,10 @@ import (
 // is to end, or nil if that does not matter.
 func hostile() map[string]error {
 	return map[string]error{
-		`while true do end`:                                         ErrSteps,
-		`local function f() return f() end f()`:                     ErrSteps,
-		`while true do pcall(error) end`:                            ErrSteps,
-		`local f f = function() while true do pcall(f) end end f()`: ErrSteps,
+		`while true do end`:                                         errSteps,
+		`local function f() return f() end f()`:                     errSteps,
+		`while true do pcall(error) end`:                            errSteps,
+		`local f f = function() while true do pcall(f) end end f()`: errSteps,
 		`local t = setmetatable({}, {}) getmetatable(t).__index = function(t, k) return t[k] end return t.x`: nil,
 		`local t = setmetatable({}, {}) getmetatable(t).__index = t return t.x`:                              nil,
 		`local t = setmetatable({}, {}) getmetatable(t).__newindex = t t.x = 1`:                              nil,
@@ -24,79 +24,79 @@ func hostile() map[string]error {
 		`local function f() return pcall(f) end return f()`:                                                  nil,
 		`local function f() return xpcall(f, f) end return f()`:                                              nil,
 		`local t = setmetatable({}, {__tostring = tostring}) return tostring(t)`:                             nil,
-		`local t = setmetatable({}, {__call = function(s) return s() end}) return t()`:                       ErrSteps,
-		`table.sort({3, 2, 1, 5, 4}, function() while true do end end)`:                                      ErrSteps,
+		`local t = setmetatable({}, {__call = function(s) return s() end}) return t()`:                       errSteps,
+		`table.sort({3, 2, 1, 5, 4}, function() while true do end end)`:                                      errSteps,
 
-		`local s = "x" while true do s = s .. s end`:                               ErrMemory,
-		`local s = "x" while true do s = s .. s .. s .. s .. s .. s .. s .. s end`: ErrMemory,
-		`return string.rep("x", 1e10)`:                                             ErrMemory,
+		`local s = "x" while true do s = s .. s end`:                               errMemory,
+		`local s = "x" while true do s = s .. s .. s .. s .. s .. s .. s .. s end`: errMemory,
+		`return string.rep("x", 1e10)`:                                             errMemory,
 		`return ("x"):rep(2^62)`:                                                   nil,
-		`local s = string.rep("x", 1e6) local t = {} for i = 1, 1e4 do t[i] = s end return table.concat(t)`: ErrMemory,
-		`local s = string.rep("x", 1e6) local t = {} for i = 1, 1e4 do t[i] = s end return t`:               ErrMemory,
-		`local t = {1} for i = 1, 40 do t = {t, t} end return t`:                                            ErrMemory,
+		`local s = string.rep("x", 1e6) local t = {} for i = 1, 1e4 do t[i] = s end return table.concat(t)`: errMemory,
+		`local s = string.rep("x", 1e6) local t = {} for i = 1, 1e4 do t[i] = s end return t`:               errMemory,
+		`local t = {1} for i = 1, 40 do t = {t, t} end return t`:                                            errMemory,
 		`local t = {1} for i = 1, 40 do t = {t, t} end return cjson.encode(t)`:                              nil,
-		`local s = string.rep("x", 1e6) return string.gsub(s, "x", s)`:                                      ErrMemory,
-		`local s = string.rep("x", 1e6) return string.gsub(s, "x", string.rep("%0", 1e3))`:                  ErrSteps,
-		`local s = string.rep("\0", 1e7) while true do s = string.format("%q", s) end`:                      ErrMemory,
-		`local s = string.rep("/", 1e7) while true do s = cjson.encode(s) end`:                              ErrMemory,
-		`local s = string.rep("x", 3e7) return s:upper() .. s:reverse()`:                                    ErrMemory,
+		`local s = string.rep("x", 1e6) return string.gsub(s, "x", s)`:                                      errMemory,
+		`local s = string.rep("x", 1e6) return string.gsub(s, "x", string.rep("%0", 1e3))`:                  errSteps,
+		`local s = string.rep("\0", 1e7) while true do s = string.format("%q", s) end`:                      errMemory,
+		`local s = string.rep("/", 1e7) while true do s = cjson.encode(s) end`:                              errMemory,
+		`local s = string.rep("x", 3e7) return s:upper() .. s:reverse()`:                                    errMemory,
 		`return cmsgpack.unpack(string.rep("\145", 1e6))`:                                                   nil,
 		`return cmsgpack.unpack(string.rep("\144", 1e5))`:                                                   nil,
 		`return cmsgpack.unpack("\221\223\221\223\221\223")`:                                                nil,
-		`return cmsgpack.unpack("\221\255\255\255\255" .. string.rep("\144", 1e6))`:                         ErrMemory,
+		`return cmsgpack.unpack("\221\255\255\255\255" .. string.rep("\144", 1e6))`:                         errMemory,
 		`return cmsgpack.unpack("\219\255\255\255\255")`:                                                    nil,
 		`local t = {} t[1] = t t[2] = t return cmsgpack.pack(t)`:                                            nil,
-		`local s = string.rep("x", 1e6) while true do s = cmsgpack.pack(s, s) end`:                          ErrMemory,
-		`local s = string.rep("x", 1e6) while true do s = struct.pack("ss", s, s) end`:                      ErrMemory,
+		`local s = string.rep("x", 1e6) while true do s = cmsgpack.pack(s, s) end`:                          errMemory,
+		`local s = string.rep("x", 1e6) while true do s = struct.pack("ss", s, s) end`:                      errMemory,
 		`return struct.unpack("c2000000000", "x")`:                                                          nil,
 		`return struct.unpack(string.rep("B", 6e4), string.rep("x", 6e4))`:                                  nil,
 		`return cjson.decode(string.rep("[", 1e6))`:                                                         nil,
-		`return cjson.decode("[" .. string.rep("{},", 1e6) .. "1]")`:                                        ErrMemory,
+		`return cjson.decode("[" .. string.rep("{},", 1e6) .. "1]")`:                                        errMemory,
 
-		`local t = {} for i = 1, 1e9 do t[i] = i end`:                                                  ErrMemory,
-		`local t = {} for i = 1, 1e9 do t["k" .. i] = i end`:                                           ErrMemory,
-		`local t = {} for i = 1, 1e9 do t[i] = {} end`:                                                 ErrMemory,
-		`local t = {} for i = 1, 1e9 do t[i] = {a = i} end`:                                            ErrMemory,
-		`local t = {} for i = 1, 1e9 do local e = {i} e.x = 1 t[i] = e end`:                            ErrMemory,
+		`local t = {} for i = 1, 1e9 do t[i] = i end`:                                                  errMemory,
+		`local t = {} for i = 1, 1e9 do t["k" .. i] = i end`:                                           errMemory,
+		`local t = {} for i = 1, 1e9 do t[i] = {} end`:                                                 errMemory,
+		`local t = {} for i = 1, 1e9 do t[i] = {a = i} end`:                                            errMemory,
+		`local t = {} for i = 1, 1e9 do local e = {i} e.x = 1 t[i] = e end`:                            errMemory,
 		`local t = {} for i = 1, 1e9 do t[i] = {unpack(t)} end`:                                        nil,
-		`local t, u = {}, {} for i = 1, 7000 do u[i] = i end for i = 1, 1e9 do t[i] = {unpack(u)} end`: ErrMemory,
+		`local t, u = {}, {} for i = 1, 7000 do u[i] = i end for i = 1, 1e9 do t[i] = {unpack(u)} end`: errMemory,
 		`local t = {} t[6e7] = 1`:                                                                      nil,
 		`local t = {} rawset(t, 6e7, 1)`:                                                               nil,
 		`local t = {} table.insert(t, 6e7, 1)`:                                                         nil,
 		`return {[6e7] = 1}`:                                                                           nil,
-		`local t = {} for i = 1, 1e9 do t[i] = function() return i end end`:                            ErrMemory,
-		`local t = {} for i = 1, 1e9 do local a, b, c, d, e, f, g, h t[i] = function() return a, b, c, d, e, f, g, h end end`:                                ErrMemory,
-		`local f for i = 1, 1e9 do local g = f f = function() return g end end`:                                                                              ErrMemory,
+		`local t = {} for i = 1, 1e9 do t[i] = function() return i end end`:                            errMemory,
+		`local t = {} for i = 1, 1e9 do local a, b, c, d, e, f, g, h t[i] = function() return a, b, c, d, e, f, g, h end end`:                                errMemory,
+		`local f for i = 1, 1e9 do local g = f f = function() return g end end`:                                                                              errMemory,
 		`local function keep(...) return arg end local t, u = {}, {} for i = 1, 7000 do u[i] = i end for i = 1, 1e4 do t[i] = keep(unpack(u)) end return #t`: nil,
-		`local t = {} for i = 1, 1e9 do t[i] = ("x"):gmatch("x") end`:                                                                                        ErrMemory,
-		`local t = {} for i = 1, 1e9 do t[i] = redis.status_reply("x") end`:                                                                                  ErrMemory,
-		`local t = {} for i = 1, 1e9 do t[i] = redis.call("x") end`:                                                                                          ErrMemory,
-		`local t = {} for i = 1, 7000 do t[i] = i end while true do select(1, unpack(t)) end`:                                                                ErrSteps,
-		`local s = string.rep("x", 7000) while true do s:byte(1, -1) end`:                                                                                    ErrSteps,
+		`local t = {} for i = 1, 1e9 do t[i] = ("x"):gmatch("x") end`:                                                                                        errMemory,
+		`local t = {} for i = 1, 1e9 do t[i] = redis.status_reply("x") end`:                                                                                  errMemory,
+		`local t = {} for i = 1, 1e9 do t[i] = redis.call("x") end`:                                                                                          errMemory,
+		`local t = {} for i = 1, 7000 do t[i] = i end while true do select(1, unpack(t)) end`:                                                                errSteps,
+		`local s = string.rep("x", 7000) while true do s:byte(1, -1) end`:                                                                                    errSteps,
 		`return unpack({}, 1, 1e9)`:                                    nil,
 		`return unpack({}, -2^53, 2^53)`:                               nil,
 		`return select("#", string.byte(string.rep("x", 1e6), 1, -1))`: nil,
 		`local function f(...) return f(1, ...) end f()`:               nil,
 		`local function f(n, ...) if n == 0 then return pcall(f, 9e9, ...) end return f(n - 1, n, ...) end return f(1000)`: nil,
 
-		`return string.find(string.rep("a", 1e5), ".-.-.-.-.-b")`:                                                ErrSteps,
-		`return string.find(string.rep("a", 1e5), string.rep("a?", 100) .. string.rep("a", 100) .. "b")`:         ErrSteps,
-		`return string.match(string.rep("(", 1e6), string.rep("%b()", 20))`:                                      ErrSteps,
-		`return string.gsub(string.rep("a", 1e5), "a*b", "")`:                                                    ErrSteps,
-		`for _ in string.gmatch(string.rep("a", 1e5), "a*b") do end`:                                             ErrSteps,
+		`return string.find(string.rep("a", 1e5), ".-.-.-.-.-b")`:                                                errSteps,
+		`return string.find(string.rep("a", 1e5), string.rep("a?", 100) .. string.rep("a", 100) .. "b")`:         errSteps,
+		`return string.match(string.rep("(", 1e6), string.rep("%b()", 20))`:                                      errSteps,
+		`return string.gsub(string.rep("a", 1e5), "a*b", "")`:                                                    errSteps,
+		`for _ in string.gmatch(string.rep("a", 1e5), "a*b") do end`:                                             errSteps,
 		`return string.find("x", string.rep("(", 1e4))`:                                                          nil,
 		`return string.find("x", string.rep("a?", 1e4))`:                                                         nil,
-		`local s = string.rep("a", 1e6) while true do s:find("b", 1, true) end`:                                  ErrSteps,
-		`local s = string.rep("a", 1e6) while true do redis.sha1hex(s) end`:                                      ErrSteps,
+		`local s = string.rep("a", 1e6) while true do s:find("b", 1, true) end`:                                  errSteps,
+		`local s = string.rep("a", 1e6) while true do redis.sha1hex(s) end`:                                      errSteps,
 		`local t = {} for i = 1, 1e5 do t[i] = i end while true do table.insert(t, 1, 0) table.remove(t, 1) end`: nil,
 
-		`return string.gsub(string.rep("a", 1e3), "", string.rep("%0", 1e3))`:                                ErrSteps,
+		`return string.gsub(string.rep("a", 1e3), "", string.rep("%0", 1e3))`:                                errSteps,
 		`return string.format("%" .. string.rep("-", 1e4))`:                                                  nil,
-		`local s, t = string.rep("x", 1e6), {} for i = 1, 20 do t[i] = {pcall(function() error(s) end)} end`: ErrMemory,
-		`local s, t = {ok = string.rep("x", 1e6)}, {} for i = 1, 20 do t[i] = s end return t`:                ErrMemory,
-		`local s, t = {err = string.rep("x", 1e6)}, {} for i = 1, 20 do t[i] = s end return t`:               ErrMemory,
-		`local s, t = string.rep("0", 1e6), {} for i = 1, 40 do t[i] = s end return math.max(unpack(t))`:     ErrSteps,
-		`return string.find(string.rep("a", 40), "%f[" .. string.rep("b", 1e6) .. "]")`:                      ErrSteps,
+		`local s, t = string.rep("x", 1e6), {} for i = 1, 20 do t[i] = {pcall(function() error(s) end)} end`: errMemory,
+		`local s, t = {ok = string.rep("x", 1e6)}, {} for i = 1, 20 do t[i] = s end return t`:                errMemory,
+		`local s, t = {err = string.rep("x", 1e6)}, {} for i = 1, 20 do t[i] = s end return t`:               errMemory,
+		`local s, t = string.rep("0", 1e6), {} for i = 1, 40 do t[i] = s end return math.max(unpack(t))`:     errSteps,
+		`return string.find(string.rep("a", 40), "%f[" .. string.rep("b", 1e6) .. "]")`:                      errSteps,
 	}
 }
 
@@ -106,7 +106,7 @@ func TestHostileScriptsEnd(t *testing.T) {
 	p := NewPool()
 	p.steps, p.memory = 500_000, 4<<20
 	for text, want := range hostile() {
-		s, err := Compile(text)
+		s, err := compile(text)
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 			continue
@@ -130,11 +130,11 @@ func TestLimitsAreNotCaught(t *testing.T) {
 	p := NewPool()
 	p.steps = 100_000
 	for text, want := range map[string]error{
-		`pcall(function() while true do end end) return 1`:                                                                     ErrSteps,
-		`xpcall(function() while true do end end, function() return 1 end) return 1`:                                           ErrSteps,
-		`pcall(string.rep, "x", 1e10) return 1`:                                                                                ErrMemory,
-		`return pcall(pcall, pcall, string.rep, "x", 1e10)`:                                                                    ErrMemory,
-		`return cjson.encode(setmetatable({}, {__index = function() while true do end end})) and pcall(string.rep, "x", 1e10)`: ErrMemory,
+		`pcall(function() while true do end end) return 1`:                                                                     errSteps,
+		`xpcall(function() while true do end end, function() return 1 end) return 1`:                                           errSteps,
+		`pcall(string.rep, "x", 1e10) return 1`:                                                                                errMemory,
+		`return pcall(pcall, pcall, string.rep, "x", 1e10)`:                                                                    errMemory,
+		`return cjson.encode(setmetatable({}, {__index = function() while true do end end})) and pcall(string.rep, "x", 1e10)`: errMemory,
 	} {
 		if answer, err := run(t, p, text, Invocation{}); !errors.Is(err, want) {
 			t.Errorf("%s: %v, %v; want %v", text, answer, err, want)
@@ -149,7 +149,7 @@ func TestARunEndsAtTheSamePlace(t *testing.T) {
 		`for i = 1, 1e9 do redis.call("x") end`,
 		`local s = "x" for i = 1, 1e9 do s = s .. i redis.call("x") end`,
 	} {
-		s, err := Compile(text)
+		s, err := compile(text)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -183,7 +183,7 @@ func TestARunLeavesNothingToTheNext(t *testing.T) {
 		`cjson.encode_sparse_array(true, 3)`, `cjson.encode_number_precision(2)`, `collectgarbage("setpause", 1)`, `while true do ARGV[1] = ARGV[1]:rep(1e3) end`,
 		`function string:x() end`, `getmetatable(getmetatable(_G).__index).__index = nil`, `error("x")`, `return {KEYS, ARGV}`,
 	} {
-		s, err := Compile("local _ = pcall(function() " + text + " end) " + text)
+		s, err := compile("local _ = pcall(function() " + text + " end) " + text)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -203,7 +203,7 @@ func TestARunLeavesNothingToTheNext(t *testing.T) {
 // fingerprint tells all that a script can reach.
 func fingerprint(t *testing.T, box *sandbox) string {
 	t.Helper()
-	s, err := Compile(`
+	s, err := compile(`
 		local seen, lines = {}, {}
 		local function walk(v)
 			lines[#lines + 1] = tostring(v)
@@ -242,12 +242,12 @@ func FuzzScript(f *testing.F) {
 	}
 	p := NewPool()
 	p.steps, p.memory = 20_000, 1<<20
-	probe, err := Compile(`return string.rep("ok", 1) .. #KEYS`)
+	probe, err := compile(`return string.rep("ok", 1) .. #KEYS`)
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		s, err := Compile(text)
+		s, err := compile(text)
 		if err != nil {
 			if strings.Contains(err.Error(), "broke the compiler") {
 				t.Errorf("%q: %v", text, err)

@@ -33,7 +33,7 @@ func (l *lender) Lend(bytes int) bool {
 func TestTheHostCountsAllMemoryOfARunThatBorrows(t *testing.T) {
 	p := NewPool()
 	p.Share(8<<20, func(int64) {})
-	script, err := Compile("return #redis.call('xrange', 's', '-', '+')")
+	script, err := compile("return #redis.call('xrange', 's', '-', '+')")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -92,7 +92,7 @@ func TestCountedMemoryIsRealMemory(t *testing.T) {
 		p.memory = limit
 		text := `local function big() return string.rep("x", 2e4) end local t = {} for i = 1, 1e9 do ` + body + ` end`
 		answer, err := run(t, p, text, Invocation{})
-		if !errors.Is(err, ErrMemory) || peak > limit*3/2 {
+		if !errors.Is(err, errMemory) || peak > limit*3/2 {
 			t.Errorf("%s: %v, %v, with a heap of %d KiB; want ErrMemory near %d KiB", body, answer, err, peak>>10, limit>>10)
 		}
 	}

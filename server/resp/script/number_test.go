@@ -51,7 +51,7 @@ func TestNumbersInExpressions(t *testing.T) {
 			t.Errorf("%s with x = \"010\" is %s, want %s", expression, got, want)
 		}
 	}
-	if _, err := Compile("return 1e+ "); err == nil || !strings.Contains(err.Error(), "malformed number") {
+	if _, err := compile("return 1e+ "); err == nil || !strings.Contains(err.Error(), "malformed number") {
 		t.Errorf("a malformed number: %v", err)
 	}
 }

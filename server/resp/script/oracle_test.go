@@ -37,7 +37,7 @@ func (echoOnly) Call(args [][]byte, _ int) ([]byte, error) {
 }
 
 func evalHere(t *testing.T, p *Pool, text string) string {
-	s, err := Compile(text)
+	s, err := compile(text)
 	if err != nil {
 		return err.Error()
 	}

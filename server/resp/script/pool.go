@@ -128,7 +128,7 @@ func (p *Pool) Compile(ctx context.Context, text string, meter Meter) (*Script, 
 	}
 	defer p.turns.give()
 	defer func(began time.Time) { _ = meter.add(time.Since(began)) }(time.Now()) // it is done, and the next one is refused
-	return Compile(text)
+	return compile(text)
 }
 
 // Run runs a script, and returns its answer. If the script raised an error, the answer is a
@@ -163,9 +163,9 @@ func (p *Pool) run(ctx context.Context, script *Script, in Invocation, host Host
 // withLimit adds the value of the limit that has ended a run.
 func (p *Pool) withLimit(err error) error {
 	switch err {
-	case ErrSteps:
+	case errSteps:
 		return fmt.Errorf("%w: the limit is %d steps", err, p.steps)
-	case ErrMemory:
+	case errMemory:
 		return fmt.Errorf("%w: the limit is %.4g MiB", err, float64(p.memory)/(1<<20))
 	}
 	return err

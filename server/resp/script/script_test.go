@@ -42,7 +42,7 @@ func (e *echo) Call(args [][]byte, _ int) ([]byte, error) {
 // run compiles and runs a script.
 func run(t testing.TB, p *Pool, text string, in Invocation) (Value, error) {
 	t.Helper()
-	s, err := Compile(text)
+	s, err := compile(text)
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
@@ -113,7 +113,7 @@ func TestWhatIsNoScriptIsRefused(t *testing.T) {
 		"#!lua flags=odd\nreturn 1":                                "ERR Unexpected flag in script shebang: odd",
 		"#!js\nreturn 1":                                           "ERR Unexpected engine in script shebang: js",
 	} {
-		if _, err := Compile(text); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if _, err := compile(text); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%.40q: %v, want %s…", text, err, want)
 		}
 	}
@@ -122,7 +122,7 @@ func TestWhatIsNoScriptIsRefused(t *testing.T) {
 // TestTheHostCanEndARun, which then cannot go on by catching the error.
 func TestTheHostCanEndARun(t *testing.T) {
 	t.Parallel()
-	s, err := Compile(`pcall(redis.call, "end") redis.call("more") return 1`)
+	s, err := compile(`pcall(redis.call, "end") redis.call("more") return 1`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +136,7 @@ func TestTheHostCanEndARun(t *testing.T) {
 func TestARunEndsWithItsContext(t *testing.T) {
 	t.Parallel()
 	p := NewPool()
-	s, err := Compile(`while true do end`)
+	s, err := compile(`while true do end`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +160,7 @@ func TestScriptsShareMemory(t *testing.T) {
 func shareMemory(t *testing.T) {
 	p := NewPool()
 	p.Share(5<<20, func(int64) {})
-	hold, err := Compile(`local s = string.rep("x", 3e6) redis.call("begin") return #s`)
+	hold, err := compile(`local s = string.rep("x", 3e6) redis.call("begin") return #s`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +198,7 @@ func TestScriptsTakeTurns(t *testing.T) {
 	t.Parallel()
 	p := NewPool()
 	p.turns, p.steps = make(places, 1), 1<<60
-	endless, err := Compile(`redis.call("begin") while true do end`)
+	endless, err := compile(`redis.call("begin") while true do end`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -265,7 +265,7 @@ func (b begins) Call([][]byte, int) ([]byte, error) {
 
 // BenchmarkLock is the script that gives a lock back, on a host that answers at once.
 func BenchmarkLock(b *testing.B) {
-	s, err := Compile(`if redis.call("get", KEYS[1]) == ARGV[1] then return redis.call("del", KEYS[1]) else return 0 end`)
+	s, err := compile(`if redis.call("get", KEYS[1]) == ARGV[1] then return redis.call("del", KEYS[1]) else return 0 end`)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -295,8 +295,8 @@ func TestLongInstructionsCountManySteps(t *testing.T) {
 		`x = a < b`, `x = a == b`, `x = a + 1`, `x = t[b]`, `x = a .. b`, `tonumber(a, 2)`, `next(holes)`, `collectgarbage()`,
 		`pcall(cjson.decode, a)`, `string.find("", a)`, `string.match("", a)`, `pcall(struct.unpack, "s", a)`,
 	} {
-		if answer, err := run(t, p, setup+"for i = 1, 2000 do "+body+" end", Invocation{}); !errors.Is(err, ErrSteps) {
-			t.Errorf("%s: %v, %v; want %v", body, answer, err, ErrSteps)
+		if answer, err := run(t, p, setup+"for i = 1, 2000 do "+body+" end", Invocation{}); !errors.Is(err, errSteps) {
+			t.Errorf("%s: %v, %v; want %v", body, answer, err, errSteps)
 		}
 	}
 }

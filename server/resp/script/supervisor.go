@@ -19,8 +19,8 @@ const (
 
 // The limits that end a run. None of its commands may take effect.
 var (
-	ErrSteps  = lua.ErrSteps
-	ErrMemory = lua.ErrMemory
+	errSteps  = lua.ErrSteps
+	errMemory = lua.ErrMemory
 	ErrBusy   = errors.New("other scripts use the memory for scripts")
 )
 

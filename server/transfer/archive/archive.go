@@ -103,7 +103,7 @@ func (a *Archive) Encryption(ctx context.Context) (encrypted, known bool, err er
 	for _, c := range slices.Backward(configs) {
 		err := a.WithKeys(Keys{}).read(ctx, c.name(), nil, func(*bufio.Reader) error { return nil })
 		switch {
-		case errors.Is(err, ErrKey):
+		case errors.Is(err, errKey):
 			return true, true, nil
 		case !isDamage(err):
 			return false, err == nil, err

@@ -201,7 +201,7 @@ func TestATimeOutsideTheArchiveNamesTheNearest(t *testing.T) {
 		{Before: clusterop.PointFlush}: "has no flush",
 	} {
 		_, _, err := stateAt(t.Context(), readerOf(t, r.store.Objects()), when)
-		if !errors.Is(err, ErrNotRestorable) || !strings.Contains(err.Error(), want) {
+		if !errors.Is(err, errNotRestorable) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", when, err, want)
 		}
 	}
@@ -245,7 +245,7 @@ func checkDamaged(t *testing.T, objects map[string][]byte, name string) {
 			continue
 		}
 		advice := adviceTime.FindAllStringSubmatch(err.Error(), -1)
-		if !errors.Is(err, ErrNotRestorable) || len(advice) == 0 || len(problems) == 0 && !strings.HasPrefix(name, pointsFolder) {
+		if !errors.Is(err, errNotRestorable) || len(advice) == 0 || len(problems) == 0 && !strings.HasPrefix(name, pointsFolder) {
 			t.Errorf("without %s: %v; verify finds %q", name, err, problems)
 		}
 		for _, match := range advice {
@@ -336,8 +336,8 @@ func TestOnlyTheRightKeyReadsRecords(t *testing.T) {
 		}
 	}
 	for _, identities := range [][]age.Identity{nil, {wrong}} {
-		if _, _, err := stateAt(t.Context(), readerOf(t, objects, identities...), When{}); !errors.Is(err, ErrKey) {
-			t.Errorf("with %d wrong keys: got %v, want %v", len(identities), err, ErrKey)
+		if _, _, err := stateAt(t.Context(), readerOf(t, objects, identities...), When{}); !errors.Is(err, errKey) {
+			t.Errorf("with %d wrong keys: got %v, want %v", len(identities), err, errKey)
 		}
 	}
 	if values, _, err := stateAt(t.Context(), readerOf(t, objects, wrong, right), When{}); values["n"] != "40" {

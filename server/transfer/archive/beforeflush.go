@@ -131,7 +131,7 @@ func (r *Reader) doubt(why string, flushes ...*Flush) error {
 		}
 		choices += fmt.Sprintf("%s (%s)", r.format(f.Time), f)
 	}
-	return fmt.Errorf("before-flush %w: %s; give the time %s", ErrNotRestorable, why, choices)
+	return fmt.Errorf("before-flush %w: %s; give the time %s", errNotRestorable, why, choices)
 }
 
 // findDatabases reads them from the log if only the point of a flush is known. They stay unknown if its keys were deleted one by one.

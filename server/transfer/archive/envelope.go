@@ -23,8 +23,8 @@ const (
 	ageMagic   = "age-encryption.org/"
 )
 
-// ErrKey means that an object is encrypted, and no identity fits.
-var ErrKey = errors.New("the archive is encrypted")
+// errKey means that an object is encrypted, and no identity fits.
+var errKey = errors.New("the archive is encrypted")
 
 // DamageError names an object that is missing or damaged.
 type DamageError struct {
@@ -115,7 +115,7 @@ func (a *Archive) unpack(name string, packed io.Reader, decode func(*bufio.Reade
 	if err == nil {
 		err = decode(content)
 	}
-	if err == nil || errors.Is(err, ErrKey) {
+	if err == nil || errors.Is(err, errKey) {
 		return err
 	}
 	return &DamageError{name, err}
@@ -143,11 +143,11 @@ func (a *Archive) decrypt(packed *bufio.Reader) (io.Reader, error) {
 		return packed, nil
 	}
 	if len(a.keys.Identities) == 0 {
-		return nil, fmt.Errorf("%w; name the file with its private key in --identity", ErrKey)
+		return nil, fmt.Errorf("%w; name the file with its private key in --identity", errKey)
 	}
 	plain, err := age.Decrypt(packed, a.keys.Identities...)
 	if errors.As(err, new(*age.NoIdentityMatchError)) {
-		return nil, fmt.Errorf("%w with another key than that in --identity", ErrKey)
+		return nil, fmt.Errorf("%w with another key than that in --identity", errKey)
 	}
 	return plain, err
 }

@@ -142,14 +142,14 @@ func (r *Reader) timeOf(when When, points []PointName) (int64, error) {
 	if when.Before != "" {
 		return 0, r.noEvent(when.Before, when.Before)
 	}
-	return 0, fmt.Errorf("%s %w: it has no restore point yet", r, ErrNotRestorable)
+	return 0, fmt.Errorf("%s %w: it has no restore point yet", r, errNotRestorable)
 }
 
 // ErrNoEvent means that an archive has no flush or the like of the kind that was asked for.
 var ErrNoEvent = errors.New("ringraft archive status shows the good times")
 
 func (r *Reader) noEvent(reason, what string) error {
-	return fmt.Errorf("before-%s %w: %s has no %s; %w", reason, ErrNotRestorable, r, what, ErrNoEvent)
+	return fmt.Errorf("before-%s %w: %s has no %s; %w", reason, errNotRestorable, r, what, ErrNoEvent)
 }
 
 // latest returns the time of the newest state that was archived. If objects are missing, that is not offered: going back is the operator's choice.

@@ -18,8 +18,8 @@ import (
 
 // The events of a [Change], besides those of op.Why.
 const (
-	EventExists = "exists" // at the beginning, or after a gap
-	EventAbsent = "absent" // the same
+	eventExists = "exists" // at the beginning, or after a gap
+	eventAbsent = "absent" // the same
 	EventGap    = "gap"    // the archive lacks the changes until the next one
 )
 
@@ -96,11 +96,11 @@ func (w *keyWatch) look(state *raftfsm.FSM) error {
 func eventOfState(found, first bool) string {
 	switch {
 	case found && first:
-		return EventExists
+		return eventExists
 	case found:
 		return op.WhySet.String()
 	case first:
-		return EventAbsent
+		return eventAbsent
 	}
 	return op.WhyDeleted.String()
 }

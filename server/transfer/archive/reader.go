@@ -154,8 +154,8 @@ func (r *Reader) missing() (problems []string) {
 	return problems
 }
 
-// ErrNotRestorable means that the archive lacks a time.
-var ErrNotRestorable = errors.New("cannot be restored")
+// errNotRestorable means that the archive lacks a time.
+var errNotRestorable = errors.New("cannot be restored")
 
 // refuse returns the error for a time, with the nearest good ones. cause is nil if the names of the objects tell it.
 func (r *Reader) refuse(time int64, cause error) error {
@@ -179,5 +179,5 @@ func (r *Reader) refuse(time int64, cause error) error {
 	case len(missing) > 0:
 		why += ", and " + missing[0]
 	}
-	return fmt.Errorf("%s %w: %s; %s", r.format(time), ErrNotRestorable, why, advice)
+	return fmt.Errorf("%s %w: %s; %s", r.format(time), errNotRestorable, why, advice)
 }

@@ -29,7 +29,7 @@ type compactor struct {
 // run logs where compaction begins to fail. It is tried again when segments change, or bounds.
 func (c *compactor) run() {
 	err := c.compact()
-	if err != nil && !c.fail && !errors.Is(err, ErrClosed) {
+	if err != nil && !c.fail && !errors.Is(err, errClosed) {
 		c.log.log.Warn("an old log segment cannot be deleted; check the disk", "err", err)
 	}
 	c.fail = err != nil

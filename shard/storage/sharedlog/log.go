@@ -232,7 +232,7 @@ func (l *Log) submit(op operation, encode func(*gather.Buffer)) error {
 	}
 	if l.closed {
 		l.mu.Unlock()
-		return ErrClosed
+		return errClosed
 	}
 	l.pending.add(op, encode)
 	l.mu.Unlock()

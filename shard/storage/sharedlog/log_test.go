@@ -116,8 +116,8 @@ func TestDroppedViewTakesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := v.StoreLog(entry(4, 1, 10)); !errors.Is(err, ErrClosed) {
-		t.Errorf("store: %v, want %v", err, ErrClosed)
+	if err := v.StoreLog(entry(4, 1, 10)); !errors.Is(err, errClosed) {
+		t.Errorf("store: %v, want %v", err, errClosed)
 	}
 	if _, err := l.View(v.id); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("view: %v, want %v", err, ErrCorrupt)
@@ -138,8 +138,8 @@ func TestClosedLogTakesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := v.StoreLog(entry(1, 1, 10)); !errors.Is(err, ErrClosed) {
-		t.Errorf("store: %v, want %v", err, ErrClosed)
+	if err := v.StoreLog(entry(1, 1, 10)); !errors.Is(err, errClosed) {
+		t.Errorf("store: %v, want %v", err, errClosed)
 	}
 }
 

@@ -180,7 +180,7 @@ func (v *View) DeleteRange(min, max uint64) error {
 func (v *View) write(op operation, encode func(*gather.Buffer)) error {
 	op.done, v.staged = v.done, reuse.Empty(v.staged)
 	if op.kind != kindBounds && !v.exists() { // kindBounds may create it
-		return ErrClosed
+		return errClosed
 	}
 	return v.log.submit(op, encode)
 }
