@@ -34,7 +34,7 @@ build: ## build bin/ringraft
 
 # test runs the short form of the tests, and FULL=1 the usual form. They are vetted by check. RACE=1 runs that under the race detector, except in packages whose tests are
 # sequential: there it finds nothing, and takes minutes. CONCURRENT matches the few tests of these packages that start goroutines.
-SEQUENTIAL = lru internal/op placement internal/data/collection raftfsm server/resp/script shard/internal/consensus/freshmodel shard/splitmodel shard/internal/formation integration/released internal/redis/rdb
+SEQUENTIAL = lru internal/op placement internal/data/collection raftfsm server/resp/script shard/internal/consensus/freshmodel shard/internal/splitmodel shard/internal/formation integration/released internal/redis/rdb
 CONCURRENT = Reader|Wait|Watch|Copies|TakeTurns|ShareMemory|LongSteps
 test: ## run the short tests; FULL=1 runs all, and RACE=1 adds the race detector
 ifdef RACE

@@ -235,7 +235,7 @@ func testMayImport(folder, imported string) bool {
 
 // knowRaft are the folders that may import hashicorp/raft: the first one runs it, the others share
 // types with it. The simulations in integration forge its messages, and the model of touches its entries.
-var knowRaft = []string{"shard/internal/consensus", "shard/storage", "shard/storage/sharedlog", "shard/storage/internal/wal", "shard/storage/internal/checksum", "transport/peer", "raftfsm", "raftfsm/internal/snapshot", "integration/released", "server/transfer/archive"}
+var knowRaft = []string{"shard/internal/consensus", "shard/storage", "shard/storage/internal/sharedlog", "shard/storage/internal/wal", "shard/storage/internal/checksum", "transport/peer", "raftfsm", "raftfsm/internal/snapshot", "integration/released", "server/transfer/archive"}
 
 func TestOnlyConsensusKnowsRaft(t *testing.T) {
 	parallelInRoot(t)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/shard/storage/sharedlog"
+	"github.com/ringraft/ringraft/shard/storage/internal/sharedlog"
 )
 
 // ReplicaID names a replica of this node.

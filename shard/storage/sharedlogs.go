@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/shard/storage/sharedlog"
+	"github.com/ringraft/ringraft/shard/storage/internal/sharedlog"
 )
 
 // sharedLogs are logs in one for the whole directory.

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/ringraft/ringraft/shard/storage/sharedlog"
+	"github.com/ringraft/ringraft/shard/storage/internal/sharedlog"
 )
 
 const (

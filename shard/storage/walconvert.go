@@ -13,8 +13,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/ringraft/ringraft/shard/storage/internal/sharedlog"
 	"github.com/ringraft/ringraft/shard/storage/internal/wal"
-	"github.com/ringraft/ringraft/shard/storage/sharedlog"
 )
 
 // convertWAL replaces logs of the kind wal by a shared log. It does nothing in a directory without them.

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
 
-	"github.com/ringraft/ringraft/shard/storage/sharedlog"
+	"github.com/ringraft/ringraft/shard/storage/internal/sharedlog"
 )
 
 // metaFile is a bolt database that lists the segments of a log of the kind wal. Other files beside it are left over from

@@ -10,10 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringraft/ringraft/internal/sys/gather"
-
 	"github.com/ringraft/ringraft/integration/testkit/allocs"
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
+	"github.com/ringraft/ringraft/internal/sys/gather"
 )
 
 func randomEntry(index uint64, size int) *raft.Log {
