@@ -23,7 +23,7 @@ func exportCommand(con *console.Console) *cli.Command {
 key_base64 and value_base64 replace key and value that are not UTF-8. ttl is missing if
 the record does not expire. media_type is there if HTTP stored the value with one.
 
-An administrator's export shows one instant. With --prefix, --read or --token, and for
+An administrator's export shows one instant. With --prefix or --read, and for
 other users, the keys are scanned: those that others write meanwhile may be missing.
 Protection is not exported. Nor are Ringraft's own locks, limits, queues and outboxes, and
 in JSON, functions. The command names them, unless it scans.

@@ -48,7 +48,7 @@ func exportJSON(ctx context.Context, cmd *console.Invocation) error {
 // asked for.
 func eachKey(ctx context.Context, cmd *console.Invocation, visit func(transfer.Key) error) error {
 	scan := scanner{cmd: cmd, visit: visit}
-	if cmd.CLI.String("prefix") != "" || cmd.CLI.IsSet("read") || cmd.CLI.IsSet("token") {
+	if cmd.CLI.String("prefix") != "" || cmd.CLI.IsSet("read") {
 		return scan.run(ctx)
 	}
 	saved, err := direct.Of(cmd.Client).Save(ctx)
