@@ -72,7 +72,7 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "localtouch", what: "A read moves the record on its own replica instead of telling the leader.",
-		edits: []edit{{`v.hint != nil && search.NoteRead()`, `v.hint != nil && search.NoteRead(); if hinted { s.records.touch(key) }`}},
+		edits: []edit{{`v.hint != nil && search.NoteRead()`, `v.hint != nil && search.NoteRead(); if hinted { v.records.Order().Touch(key) }`}},
 		nets:  []net{order, {"TestTheFirstUseOfAKeyGivesAHint"}},
 	},
 	{

@@ -72,7 +72,7 @@ var workFaults = []fault{
 	},
 	{
 		name: "sharedrights", what: "An operation in a shared series has the rights of another connection.",
-		edits: []edit{{` || opcodec.Forbids(o, c.opts.User) != nil`, ``}},
+		edits: []edit{{`opcodec.Forbids(o, c.opts.User) != nil || op.Check`, `false && opcodec.Forbids(o, c.opts.User) != nil || op.Check`}},
 		nets:  []net{{"TestASharedSeriesLendsNoRights"}},
 	},
 	{
