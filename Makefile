@@ -34,12 +34,14 @@ build: ## build bin/ringraft
 
 # test runs the short form of the tests, and FULL=1 the usual form. They are vetted by check. RACE=1 runs that under the race detector, except in packages whose tests are
 # sequential: there it finds nothing, and takes minutes. CONCURRENT matches the few tests of these packages that start goroutines.
-SEQUENTIAL = lru internal/op placement internal/data/collection raftfsm server/resp/script shard/internal/consensus/freshmodel shard/internal/splitmodel shard/internal/formation integration/released internal/redis/rdb
+SUBJECTS = clusterop groupop lockop opcodec outboxop txnop
+LAYERS = limits records snapshot state view
+SEQUENTIAL = lru internal/op $(SUBJECTS:%=internal/op/%) placement internal/data/collection raftfsm $(LAYERS:%=raftfsm/internal/%) server/resp/script shard/internal/consensus/freshmodel shard/internal/splitmodel shard/internal/formation integration/released internal/redis/rdb
 CONCURRENT = Reader|Wait|Watch|Copies|TakeTurns|ShareMemory|LongSteps
 test: ## run the short tests; FULL=1 runs all, and RACE=1 adds the race detector
 ifdef RACE
 	go test -vet=off $(SEQUENTIAL:%=./%)
-	go test -vet=off -race -run '$(CONCURRENT)' ./lru ./raftfsm ./server/resp/script
+	go test -vet=off -race -run '$(CONCURRENT)' ./lru ./raftfsm $(LAYERS:%=./raftfsm/internal/%) ./server/resp/script
 	go build -race ./...
 	@$(MAKE) --no-print-directory -k -j2 race-simulations race-packages race-processes
 else ifdef FULL
@@ -157,7 +159,7 @@ bench: build bench-build ## measure Ringraft alone
 # bench-micro runs the micro-benchmarks of codec, memory, state machine and batcher, COUNT
 # times, and compares them with the last run with BASELINE=1, if there is one. PACKAGES="raftfsm lru"
 # runs only these, BENCH=Apply only what matches. Benchmarks of seconds are left out.
-PACKAGES ?= internal/op lru raftfsm shard shard/internal/batch
+PACKAGES ?= internal/op lru raftfsm raftfsm/internal/snapshot shard shard/internal/batch
 BENCH ?= .
 COUNT ?= 10
 bench-micro: ## run the micro-benchmarks
