@@ -30,8 +30,8 @@
 // Groups can be split, so only keys with the same tag are sure to share a group.
 //
 // A key has 1 byte to 32 KiB. A value has up to 16 MiB, or what the setting max-value-bytes allows. A record is a
-// key with its value. When memory is full, the cluster evicts records that are not [Protected], see [Client.SetRule]. By default it keeps
-// collections. It never evicts locks, reservations, or the records of [Client.Begin] and [Client.Once].
+// key with its value. When memory is full, a new cluster refuses writes. A cache evicts records that are not [Protected], see
+// [Client.SetRule]. It never evicts locks, reservations, or the records of [Client.Begin] and [Client.Once].
 //
 // # Reads
 //
