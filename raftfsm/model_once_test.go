@@ -38,7 +38,7 @@ func (x modelSession) check(t *rapid.T, got *sessions.Session) {
 	want := RawSession{Id: got.ID(), Owner: x.owner, Ttl: x.ttl, Deadline: x.deadline, Floor: x.floor}
 	for _, sequence := range slices.Sorted(maps.Keys(x.answers)) {
 		res := x.answers[sequence]
-		want.Answers = append(want.Answers, RawAnswer{sequence, res.AppendTo(nil)})
+		want.Answers = append(want.Answers, RawAnswer{Sequence: sequence, Result: res.AppendTo(nil)})
 	}
 	if !bytes.Equal(got.AppendTo(nil), want.Encode()) {
 		t.Fatalf("session %+v, want %+v", got, want)

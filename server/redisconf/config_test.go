@@ -161,7 +161,7 @@ func FuzzParse(f *testing.F) {
 		word := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(content) + `"`
 		words, err := quoted.Split[string](word)
 		if err != nil || !slices.Equal(words, []string{content}) {
-			t.Errorf("%q: got %q, %v", line, words, err)
+			t.Errorf("%q: got %q, %v", word, words, err)
 		}
 	})
 }

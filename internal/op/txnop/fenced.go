@@ -80,7 +80,7 @@ func (o Fenced) Apply(s op.State) op.Result {
 	now, lock := s.Now(), s.SlotHash().SlotOf(o.Name)
 	for _, slot := range lockop.SlotsOf(s.SlotHash(), o.inner()) {
 		if slot == lock {
-			if res := (lockop.Held{o.Name, o.Token}).Read(s); res.Err != nil {
+			if res := (lockop.Held{Name: o.Name, Token: o.Token}).Read(s); res.Err != nil {
 				return res
 			}
 			continue

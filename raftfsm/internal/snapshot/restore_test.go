@@ -205,7 +205,7 @@ func TestRestoreRefusesSessionsThatNoStateHas(t *testing.T) {
 	const now = 50_000
 	good := func() *RawSession {
 		ok := (&op.Result{Version: 1}).AppendTo(nil)
-		return &RawSession{Id: 7, Ttl: op.MinSessionTTL, Deadline: now, Floor: 3, Answers: []RawAnswer{{3, ok}, {5, ok}}}
+		return &RawSession{Id: 7, Ttl: op.MinSessionTTL, Deadline: now, Floor: 3, Answers: []RawAnswer{{Sequence: 3, Result: ok}, {Sequence: 5, Result: ok}}}
 	}
 	changed := func(change func(x *RawSession)) []byte {
 		x := good()
@@ -243,7 +243,7 @@ func TestRestoreRefusesSessionsThatNoStateHas(t *testing.T) {
 		{"no result", one, [][]byte{changed(func(x *RawSession) { x.Answers[0].Result = []byte{0x07} })}, "the answer to 3: result"},
 		{"too many answers", one, [][]byte{changed(func(x *RawSession) {
 			for i := range uint64(op.MaxUnacknowledged) {
-				x.Answers = append(x.Answers, RawAnswer{6 + i, []byte{0x90}})
+				x.Answers = append(x.Answers, RawAnswer{Sequence: 6 + i, Result: []byte{0x90}})
 			}
 		})}, "4098 answers"},
 		{"an answer's head cut off", one, [][]byte{plain[:len(plain)-7]}, "cut off"},
