@@ -17,6 +17,7 @@ import (
 
 // Client talks to one cluster. Make it with [New], share it, and close it.
 type Client struct {
+	//lint:ignore U1000 hidden.Open finds the calls through it
 	door
 	cfg    Config
 	caller *caller.Caller

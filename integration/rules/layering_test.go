@@ -22,9 +22,6 @@ const module = "github.com/ringraft/ringraft/"
 // importsFile lists the packages, and what each may import.
 const importsFile = "integration/rules/testdata/imports.txt"
 
-// clitest is the command line's part of the test kit.
-const clitest = "cmd/ringraft/internal/clitest"
-
 // floors has the top-level folders, from the highest down. A package imports only those of its own folder and of lower floors.
 var floors = [][]string{
 	{"cmd"},
