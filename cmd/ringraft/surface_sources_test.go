@@ -16,7 +16,7 @@ import (
 
 // surfaceFolders have the routes, and the types that become JSON for users.
 var surfaceFolders = []string{
-	"cmd/ringraft", "internal/auth/access", "internal/net/loadgen", "internal/net/reqlog", "internal/op", "internal/text/document", "placement", "reconcile", "saga",
+	"cmd/ringraft", "internal/auth/access", "internal/net/loadgen", "internal/net/reqlog", "internal/op/clusterop", "internal/text/document", "placement", "reconcile", "saga",
 	"server", "server/internal/admin", "server/internal/httpapi", "server/internal/web",
 }
 
