@@ -219,7 +219,7 @@ import (
 //go:linkname typeTable github.com/ringraft/ringraft/internal/redis/datatype.table
 var typeTable []datatype.Type
 
-func init() { typeTable = append(typeTable, datatype.Type{Name: "trial", Tag: 'y', Level: 1, Events: 'g'}) }
+func init() { typeTable = append(typeTable, datatype.Type{Name: "trial", Tag: 'y', Events: 'g'}) }
 `
 
 // buildWithTrialType builds the program with one more row in the table of types, and no other change.
