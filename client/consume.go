@@ -133,7 +133,7 @@ func (c *consumer) follow(ctx context.Context, first, last uint16) {
 	var handling sync.WaitGroup
 	defer handling.Wait()
 	for failed := 0; ctx.Err() == nil; {
-		if run := c.outbox.client.caller.Map().Run(first); run < last { // another group of replicas has the slots behind it
+		if run := c.outbox.client.caller.Map().Slots.Run(first); run < last { // another group of replicas has the slots behind it
 			rest := last
 			c.loops.Go(func() { c.follow(ctx, run+1, rest) })
 			last, from = run, first

@@ -76,7 +76,7 @@ func (c *Client) Outboxes(ctx context.Context, prefix string) iter.Seq2[string, 
 func (c *Client) runs() iter.Seq2[uint16, uint16] {
 	return func(yield func(first, last uint16) bool) {
 		for first := 0; first < op.Slots; {
-			last := c.caller.Map().Run(uint16(first))
+			last := c.caller.Map().Slots.Run(uint16(first))
 			if !yield(uint16(first), last) {
 				return
 			}
@@ -91,7 +91,7 @@ func (o Outbox) Events(ctx context.Context) iter.Seq2[OutboxEvent, error] {
 	return func(yield func(OutboxEvent, error) bool) {
 		from, after := uint16(0), uint64(0)
 		for {
-			ask := outboxop.ReadEvents{Outbox: []byte(o.name), First: from, From: from, Last: o.client.caller.Map().Run(from), After: after, Limit: op.MaxKeys}
+			ask := outboxop.ReadEvents{Outbox: []byte(o.name), First: from, From: from, Last: o.client.caller.Map().Slots.Run(from), After: after, Limit: op.MaxKeys}
 			res, err := o.client.doInGroup(ctx, ask, Fresh)
 			if errors.Is(err, errDivided) {
 				continue

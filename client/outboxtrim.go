@@ -60,7 +60,7 @@ func (o Outbox) drop(ctx context.Context, group string) (existed bool, err error
 func (o Outbox) changeParts(ctx context.Context, change func(outboxop.OutboxParts) op.Routed) (sum op.Result, err error) {
 	stalled := 0
 	for first := uint16(0); first < op.Slots; {
-		last := min(o.client.caller.Map().Run(first), first+op.MaxKeys-1)
+		last := min(o.client.caller.Map().Slots.Run(first), first+op.MaxKeys-1)
 		res, err := o.client.doInGroup(ctx, change(outboxop.OutboxParts{Outbox: []byte(o.name), First: first, Last: last}), Local)
 		if err != nil && !errors.Is(err, errDivided) {
 			return sum, err

@@ -71,7 +71,7 @@ func (c *Client) checkQuota(ctx context.Context, m placement.Map, prefix string)
 	r := m.Rules[i]
 	var total, excess int64
 	for _, g := range m.Groups {
-		rules := op.NewGroupRules(m.Rules, m.NumSlots(g.ID)).WithQuotas(m.QuotasOf(g.ID))
+		rules := op.NewGroupRules(m.Rules, m.Slots.Count(g.ID)).WithQuotas(m.QuotasOf(g.ID))
 		used, err := c.measure(ctx, op.MeasureRule{OnSlot: uint16(slices.Index(m.Slots, g.ID)), Rules: rules, Index: i})
 		if err != nil {
 			return err

@@ -96,7 +96,7 @@ func isArchiveSetting(name string) bool {
 
 func (m Map) withArchiveSetting(name, value string) (Map, error) {
 	if !compat.At(m.FeatureLevel).Transfers {
-		return m, refuse(name, "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers)
+		return m, needsLevel(name, op.Transfers)
 	}
 	next, err := m.Archive.set(name, value)
 	if err != nil || next == m.Archive {
@@ -182,7 +182,7 @@ func checkRecipients(value string) error {
 // WithNewBase asks all groups for a base of the archive. now is the time of day, in ms since the Unix epoch.
 func (m Map) WithNewBase(now int64) (Map, error) {
 	if !compat.At(m.FeatureLevel).Transfers {
-		return m, refuse("base", "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Transfers)
+		return m, needsLevel("base", op.Transfers)
 	}
 	m.Archive.BaseAfter = now - m.WallOffset + m.LogOffset
 	m.Epoch++

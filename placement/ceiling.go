@@ -50,7 +50,7 @@ func (pl Planner) CeilingForReplicas() (ceiling, evicted int64, err error) {
 func (m Map) WithCeiling(ceiling int64) Map {
 	loans := map[uint64]*Shares{}
 	for _, g := range m.Groups {
-		loans[g.ID] = Shares{Quotas: m.loansOf(g.ID).Quotas}.orNil()
+		loans[g.ID] = Shares{Quotas: m.Groups.loansOf(g.ID).Quotas}.orNil()
 	}
 	m = m.withLoans(loans)
 	m.Ceiling = ceiling
@@ -69,5 +69,5 @@ func (m Map) underCeiling(limit, largest int64) int64 {
 // awaitsReplicas reports whether a group has fewer replicas than the setting and the nodes allow.
 func (m Map) awaitsReplicas() bool {
 	wanted := min(m.WantedCopies(), m.PossibleCopies())
-	return slices.ContainsFunc(m.Groups, func(g Group) bool { return m.Copied(g) < wanted })
+	return slices.ContainsFunc(m.Groups, func(g Group) bool { return m.Nodes.Copied(g) < wanted })
 }

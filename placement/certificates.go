@@ -52,7 +52,7 @@ func (m Map) WithUsed(c Certificate, now int64) (Map, error) {
 	if err := c.check(); err != nil {
 		return m, err
 	}
-	if _, member := m.findNode(c.Node); !member || m.Uses(c) || c.Ends < now {
+	if _, member := m.Nodes.find(c.Node); !member || m.Uses(c) || c.Ends < now {
 		return m, nil
 	}
 	newer := 1

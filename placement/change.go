@@ -11,7 +11,7 @@ import (
 // WithNode adds the node n, or changes the incarnation and addresses of the node with that id. The
 // id must be valid.
 func (m Map) WithNode(n Node) Map {
-	i, found := m.findNode(n.ID)
+	i, found := m.Nodes.find(n.ID)
 	if found {
 		n.Joined, n.State = m.Nodes[i].Joined, m.Nodes[i].State
 	}
@@ -52,7 +52,7 @@ func (m Map) WithOneLeader() Map {
 // WithPreferred makes node the preferred leader of group. The other replicas keep their order. It
 // refuses unknown groups, nodes without a vote in the group, and cold replicas.
 func (m Map) WithPreferred(group uint64, node string) (Map, error) {
-	i, found := m.findGroup(group)
+	i, found := m.Groups.find(group)
 	if !found {
 		return m, refuse("group", "%d is not in the cluster", group)
 	}
@@ -85,7 +85,7 @@ func (m Map) WithSetting(name, value string) (Map, error) {
 		return m.withArchiveSetting(name, value)
 	}
 	if i := slices.IndexFunc(settings(), func(d setting) bool { return d.name == name && !compat.Allows(m.FeatureLevel, d.since) }); i >= 0 {
-		return m, refuse(name, "needs feature level %d: update all nodes, then run ringraft cluster upgrade", settings()[i].since)
+		return m, needsLevel(name, settings()[i].since)
 	}
 	s, err := m.Settings.Set(name, value)
 	if name == policySetting && compat.At(m.FeatureLevel).SafeEviction {

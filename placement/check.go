@@ -21,7 +21,7 @@ func (m Map) Check() error {
 	case m.Bonus < 0 || m.Bonus > wholeBonus:
 		return refuse("bonus", "is %d; it must lie between 0 and %d", m.Bonus, wholeBonus)
 	}
-	if err := checkNodes(m.Nodes); err != nil {
+	if err := m.Nodes.check(); err != nil {
 		return err
 	}
 	if err := m.checkGroups(); err != nil {
@@ -30,13 +30,13 @@ func (m Map) Check() error {
 	if err := m.checkSlots(); err != nil {
 		return err
 	}
-	if err := m.checkZones(); err != nil {
+	if err := m.Readers.check(); err != nil {
 		return err
 	}
 	if err := m.checkRules(); err != nil {
 		return err
 	}
-	if err := m.checkPinned(); err != nil {
+	if err := m.Pinned.check(); err != nil {
 		return err
 	}
 	if err := m.checkRoles(); err != nil {
@@ -46,29 +46,6 @@ func (m Map) Check() error {
 		return err
 	}
 	return m.Settings.check()
-}
-
-// checkNodes wants ids that are valid and ascend.
-func checkNodes(nodes []Node) error {
-	if len(nodes) < 1 || len(nodes) > MaxNodes {
-		return refuse("nodes", "there are %d; there must be 1 to %d", len(nodes), MaxNodes)
-	}
-	for i, n := range nodes {
-		if err := CheckNodeID(n.ID); err != nil {
-			return err
-		}
-		switch {
-		case n.Room < 0 || n.Room > MaxCapacity:
-			return refuse("nodes", "%s has room for %d bytes; it must lie between 0 and 1PiB", n.ID, n.Room)
-		case n.VolumeRoom < 0 || n.VolumeRoom > MaxCapacity:
-			return refuse("nodes", "the volume of %s has room for %d bytes; it must lie between 0 and 1PiB", n.ID, n.VolumeRoom)
-		case i > 0 && n.ID == nodes[i-1].ID:
-			return refuse("nodes", "%s is there twice", n.ID)
-		case i > 0 && n.ID < nodes[i-1].ID:
-			return refuse("nodes", "%s comes after %s; ids must ascend", n.ID, nodes[i-1].ID)
-		}
-	}
-	return nil
 }
 
 // checkGroups wants ids that ascend from 1 on.
@@ -148,7 +125,7 @@ func (m Map) checkSlots() error {
 	if len(m.Slots) != Slots {
 		return refuse("slots", "there are %d; there must be %d", len(m.Slots), Slots)
 	}
-	groups := m.groupIDs()
+	groups := m.Groups.ids()
 	for slot, owner := range m.Slots {
 		if _, known := slices.BinarySearch(groups, owner); !known {
 			return refuse("slots", "%d belongs to group %d, which is not in the cluster", slot, owner)

@@ -143,7 +143,7 @@ func TestRandomFirstMapsKeepTheRules(t *testing.T) {
 		replicas := rapid.SampledFrom([]int{1, 3, 5}).Draw(t, "replicas")
 		s := Settings{MemoryCopies: rapid.SampledFrom([]int{0, max(replicas/2+1, 2)}).Draw(t, "memory-copies")}
 		m, err := New("c", nodes, rapid.IntRange(1, 12).Draw(t, "groups"), replicas, s)
-		if enough := 2*(Map{Nodes: nodes}).dataNodes() > min(replicas, len(nodes)); enough != (err == nil) {
+		if enough := 2*(Map{Nodes: nodes}).Nodes.numData() > min(replicas, len(nodes)); enough != (err == nil) {
 			t.Fatalf("enough data nodes: %v; err = %v", enough, err)
 		}
 		for _, g := range m.Groups {
@@ -200,7 +200,7 @@ func TestRecoveryMakesAWitnessADataNode(t *testing.T) {
 	t.Parallel()
 	m, revived, lost := roleMap(t, 2, 0, "n1 n2 w1").WithSurvivors([]string{"w1"})
 	wantRoles(t, sure(t)(m, nil), "w1")
-	if len(revived) != 2 || len(lost) != 0 || m.IsWitness("w1") {
+	if len(revived) != 2 || len(lost) != 0 || m.Nodes.IsWitness("w1") {
 		t.Errorf("revived %v, lost %v, nodes %+v", revived, lost, m.Nodes)
 	}
 	wantError(t, m.CheckWitness("w1"), "start it without --witness")

@@ -37,7 +37,7 @@ func (m Map) withCopies(value string) (Map, error) {
 	copies, _ := strconv.Atoi(value) // the choices are numbers
 	switch {
 	case !compat.At(m.FeatureLevel).Routine:
-		return m, refuse(ReplicasSetting, "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.Routine)
+		return m, needsLevel(ReplicasSetting, op.Routine)
 	case !slices.Contains(m.replicasSetting().Choices, value):
 		return m, refuse(ReplicasSetting, "is %.40q; it must be 1, 3, 5 or 7", value)
 	case copies < m.WantedCopies() && !compat.At(m.FeatureLevel).FewerReplicas:
@@ -81,7 +81,7 @@ func (m Map) withMemoryCopies(value string) (Map, error) {
 		return m, err
 	}
 	if !compat.At(m.FeatureLevel).ColdReplicas {
-		return m, refuseBelowColdReplicas(MemoryCopiesSetting)
+		return m, needsLevel(MemoryCopiesSetting, op.ColdReplicas)
 	}
 	next.SplitsOnDemand = compat.At(m.FeatureLevel).FewerReplicas
 	next.Epoch++
@@ -119,7 +119,7 @@ func (m Map) warmCopies(g Group) int {
 	copies := m.WantedCopies()
 	onDataNodes := copies
 	for _, node := range g.Cold {
-		if m.IsWitness(node) {
+		if m.Nodes.IsWitness(node) {
 			onDataNodes--
 		}
 	}

@@ -60,9 +60,6 @@ func (pl Planner) nextShares() (Division, bool) {
 	return Division{}, false
 }
 
-// Undivided reports whether a group is a half of a split whose limits are not divided yet.
-func (m Map) Undivided(group uint64) bool { return m.otherHalf(group) != noGroup }
-
 // measured reports whether the usage of all these groups is known.
 func (r Report) measured(groups []uint64) bool {
 	return !slices.ContainsFunc(groups, func(group uint64) bool {
@@ -128,7 +125,7 @@ type divider struct {
 }
 
 func newDivider(m Map, r Report, groups []uint64) *divider {
-	d := &divider{cluster: m, report: r, groups: groups, even: m.evenShares()}
+	d := &divider{cluster: m, report: r, groups: groups, even: m.Slots.evenShares()}
 	d.planned.Epoch = m.Epoch
 	for _, id := range groups {
 		g, _ := m.Group(id)
@@ -175,7 +172,7 @@ func (d *divider) quotaClaims() map[string]claims {
 		}
 		for _, group := range d.groups {
 			used := float64(d.report.Usage[group].Prefixes[r.Prefix]) * wholeShare / float64(r.MaxBytes)
-			current := d.cluster.quotaShare(group, r.Prefix, d.even)
+			current := d.cluster.Groups.quotaShare(group, r.Prefix, d.even)
 			all[r.Prefix] = append(all[r.Prefix], claim{even: float64(d.even[group]), current: float64(current), used: used})
 		}
 	}

@@ -47,7 +47,7 @@ func (c *skewedCluster) step(next Map, err error) {
 			c.t.Fatalf("group %d of %d has %d bytes, and the limit %d", group, len(c.Groups), bytes, c.MaxBytesOf(group))
 		}
 		for i, r := range c.Rules {
-			quota := r.MaxBytes * int64(c.NumSlots(group)) / Slots
+			quota := r.MaxBytes * int64(c.Slots.Count(group)) / Slots
 			if quotas := c.QuotasOf(group); quotas != nil {
 				quota = quotas[i]
 			}

@@ -11,6 +11,8 @@
 //     level. That is why they still ask for levels below compat.Oldest.
 //   - A [Planner] chooses the next changes: moves and splits (next.go), shares (division.go), loans (loans.go) and the bonus (bonus.go).
 //
+// [Nodes], [Groups] and the [SlotTable] answer the questions that need only one list. Only the map changes them, together with its epoch.
+//
 // A ring of hashed points proposes which group takes a slot; the table in the map
 // is what counts. The first map of a cluster has these bounds, which the tests assert:
 //

@@ -147,18 +147,10 @@ func EventsBetween(before, after Map, why string) []Event {
 	if step := time.Duration(after.WallOffset-before.WallOffset) * time.Millisecond; step != 0 {
 		events = append(events, Event{Kind: ClockStepped, Value: step.Round(time.Second).String()})
 	}
-	if before.Settings != after.Settings {
-		old := before.Settings.List()
-		for i, s := range after.Settings.List() {
+	if before.Settings != after.Settings || before.Archive != after.Archive {
+		old := slices.Concat(before.Settings.List(), before.Archive.List())
+		for i, s := range slices.Concat(after.Settings.List(), after.Archive.List()) {
 			if s.Value != old[i].Value && (s.Name != policySetting || compat.At(after.FeatureLevel).MemoryRules) {
-				events = append(events, Event{Kind: SettingChanged, Setting: s.Name, Value: s.Value})
-			}
-		}
-	}
-	if before.Archive != after.Archive {
-		old := before.Archive.List()
-		for i, s := range after.Archive.List() {
-			if s.Value != old[i].Value {
 				events = append(events, Event{Kind: SettingChanged, Setting: s.Name, Value: s.Value})
 			}
 		}
@@ -170,8 +162,8 @@ func EventsBetween(before, after Map, why string) []Event {
 		events = append(events, Event{Kind: SettingChanged, Setting: MemoryCopiesSetting, Value: after.memoryCopiesSetting().Value})
 	}
 	for _, z := range slices.Concat(before.Readers, after.Readers) {
-		e := Event{Kind: ReadersChanged, Setting: z.Zone, Value: strconv.Itoa(after.readersIn(z.Zone))}
-		if before.readersIn(z.Zone) != after.readersIn(z.Zone) && !slices.ContainsFunc(events, func(old Event) bool { return old.Kind == e.Kind && old.Setting == e.Setting }) {
+		e := Event{Kind: ReadersChanged, Setting: z.Zone, Value: strconv.Itoa(after.Readers.in(z.Zone))}
+		if before.Readers.in(z.Zone) != after.Readers.in(z.Zone) && !slices.ContainsFunc(events, func(old Event) bool { return old.Kind == e.Kind && old.Setting == e.Setting }) {
 			events = append(events, e)
 		}
 	}
@@ -233,7 +225,7 @@ func changeEvents(old, g Group, after Map, why string) (events []Event) {
 	if c := old.Change; c != nil {
 		e := Event{Kind: ChangeDone, GroupChange: Proposal{g.ID, *c}.Summary()}
 		if !after.has(g, c) {
-			e.Kind, e.Why = ChangeGivenUp, cmp.Or(why, after.awayOf(c))
+			e.Kind, e.Why = ChangeGivenUp, cmp.Or(why, after.Nodes.awayOf(c))
 		}
 		events = append(events, e)
 	}
@@ -272,14 +264,4 @@ func (m Map) has(g Group, c *Change) (done bool) {
 		return slices.Contains(g.Replicas, c.Add)
 	}
 	return done
-}
-
-// awayOf says which node cannot take its replica of a change, since it does not stay.
-func (m Map) awayOf(c *Change) string {
-	for _, n := range m.Nodes {
-		if n.State != Member && c.adds(n.ID) {
-			return n.ID + " is " + string(n.State)
-		}
-	}
-	return ""
 }

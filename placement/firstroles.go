@@ -25,12 +25,12 @@ func firstGroups(nodes []Node, n, voters int, s Settings) ([]Group, error) {
 
 // addCold gives each group cold replicas: in the emptiest domains, on the nodes with the fewest replicas, and beside the fewest of the same
 // warm ones.
-func addCold(groups []Group, nodes []Node, cold int, onlyWitnesses bool) {
+func addCold(groups []Group, nodes Nodes, cold int, onlyWitnesses bool) {
 	t := newTally(len(nodes))
 	members := make([][]int, len(groups))
 	for i, g := range groups {
 		for _, r := range g.Replicas {
-			node, _ := Map{Nodes: nodes}.findNode(r.Node)
+			node, _ := nodes.find(r.Node)
 			members[i] = append(members[i], node)
 			t.count[node]++
 		}

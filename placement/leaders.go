@@ -5,7 +5,7 @@ import "slices"
 // EvenLeaders returns the replicas that should become preferred leaders, so that the nodes lead as evenly as their replicas allow.
 // Moves and splits even out only memory. It returns none if all data nodes hold all groups, see [Map.WithOneLeader].
 func (m Map) EvenLeaders() (preferred []Site) {
-	if m.dataNodes() <= m.fewestWarmCopies() {
+	if m.Nodes.numData() <= m.fewestWarmCopies() {
 		return nil
 	}
 	voters := make([][]int, len(m.Groups))
@@ -13,7 +13,7 @@ func (m Map) EvenLeaders() (preferred []Site) {
 	led := make([]int, len(m.Nodes))
 	for i, g := range m.Groups {
 		for _, id := range g.Warm() {
-			node, _ := m.findNode(id)
+			node, _ := m.Nodes.find(id)
 			voters[i] = append(voters[i], node)
 		}
 		leaders[i] = voters[i][0]

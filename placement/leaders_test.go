@@ -10,7 +10,7 @@ import (
 func groupsLed(m Map) (fewest, most int) {
 	led := make([]int, len(m.Nodes))
 	for _, g := range m.Groups {
-		node, _ := m.findNode(g.Replicas[0].Node)
+		node, _ := m.Nodes.find(g.Replicas[0].Node)
 		led[node]++
 	}
 	return slices.Min(led), slices.Max(led)

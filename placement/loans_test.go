@@ -42,7 +42,7 @@ func (c *lendingCache) take(m Map, err error) {
 
 // limit returns the group's limit, or its part of the one quota if that is lower.
 func (c *lendingCache) limit(m Map, group uint64) int64 {
-	quotas := op.NewGroupRules(m.Rules, m.NumSlots(group)).WithQuotas(m.QuotasOf(group)).Quotas()
+	quotas := op.NewGroupRules(m.Rules, m.Slots.Count(group)).WithQuotas(m.QuotasOf(group)).Quotas()
 	return slices.Min(append(quotas, m.MaxBytesOf(group)))
 }
 
@@ -170,7 +170,7 @@ func TestBorrowerWithAnOutdatedSnapshotReturnsItsLoan(t *testing.T) {
 	c.write(1, 400)
 	r := Report{Shedding: map[uint64]Usage{1: {Bytes: 800 << 20}}, Usage: map[uint64]Usage{2: {Bytes: 500 << 20}}}
 	division, _ := NewPlanner(c.Map, r).NextDivision()
-	if !c.HasLoans() || c.WithDivision(division).HasLoans() {
+	if !c.Groups.HasLoans() || c.WithDivision(division).Groups.HasLoans() {
 		t.Errorf("the groups %v get the division %v", c.Groups, division)
 	}
 }

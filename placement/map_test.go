@@ -212,7 +212,7 @@ func TestRunsCoverAllSlots(t *testing.T) {
 	t.Parallel()
 	m := newMap(t, 3, 4, 3)
 	for slot := 0; slot < placement.Slots; {
-		last := int(m.Run(uint16(slot)))
+		last := int(m.Slots.Run(uint16(slot)))
 		for i := slot; i <= last; i++ {
 			if m.GroupOf(uint16(i)) != m.GroupOf(uint16(slot)) {
 				t.Fatalf("Run(%d) = %d, but slot %d has another owner", slot, last, i)
@@ -234,7 +234,7 @@ func TestZeroMapOwnsNothing(t *testing.T) {
 	if got := newMap(t, 1, 1, 1).GroupOf(placement.Slots); got != 0 {
 		t.Errorf("GroupOf(%d) = %d, want 0", placement.Slots, got)
 	}
-	if got := m.Run(17); got != 17 {
+	if got := m.Slots.Run(17); got != 17 {
 		t.Errorf("Run(17) = %d, want 17", got)
 	}
 	if m.Check() == nil {

@@ -40,7 +40,7 @@ func (m Map) WithJoined(n Node) (Map, error) {
 	if err := CheckNodeID(n.ID); err != nil {
 		return m, err
 	}
-	i, found := m.findNode(n.ID)
+	i, found := m.Nodes.find(n.ID)
 	switch {
 	case found && m.Nodes[i].Incarnation == n.Incarnation && m.Nodes[i].State != Lost:
 		return m, nil // it asks again
@@ -67,7 +67,7 @@ func (m Map) WithJoined(n Node) (Map, error) {
 
 // WithState changes what a node is to the cluster.
 func (m Map) WithState(node string, s NodeState) (Map, error) {
-	i, found := m.findNode(node)
+	i, found := m.Nodes.find(node)
 	switch {
 	case !found:
 		return m, refuse("node", "%.100q is not in the cluster", node)
@@ -89,7 +89,7 @@ func (m Map) WithState(node string, s NodeState) (Map, error) {
 
 // WithoutNode removes a node that has no replicas.
 func (m Map) WithoutNode(node string) (Map, error) {
-	i, found := m.findNode(node)
+	i, found := m.Nodes.find(node)
 	if !found {
 		return m, nil
 	}
@@ -109,7 +109,7 @@ func (m Map) WithoutNode(node string) (Map, error) {
 // WithChange begins a change of a group. It does nothing if another one is in progress, or if a node that should get a replica
 // has begun to leave since the change was planned. If a reader is to vote, it keeps its data.
 func (m Map) WithChange(group uint64, c Change) (Map, error) {
-	i, found := m.findGroup(group)
+	i, found := m.Groups.find(group)
 	if !found {
 		return m, refuse("group", "%d is not in the cluster", group)
 	}
@@ -125,7 +125,7 @@ func (m Map) WithChange(group uint64, c Change) (Map, error) {
 	m.Epoch++
 	c.ID = m.Epoch
 	c.Reader = c.Reader || c.Surplus
-	c.Cold = c.Cold || m.IsWitness(c.Add.Node)
+	c.Cold = c.Cold || m.Nodes.IsWitness(c.Add.Node)
 	if reader, found := m.Groups[i].reader(c.Add.Node); found && !c.Reader {
 		c.Add = reader
 	} else if c.Add.Node != "" {
@@ -156,7 +156,7 @@ func (m Map) WithoutChange(group, id uint64, done bool) Map { return m.WithChild
 
 // WithChild is WithoutChange for a split. at is the index of the parent's log at which the slots have left.
 func (m Map) WithChild(group, id uint64, done bool, at uint64) Map {
-	i, found := m.findGroup(group)
+	i, found := m.Groups.find(group)
 	if !found || m.Groups[i].Change == nil || m.Groups[i].Change.ID != id {
 		return m
 	}

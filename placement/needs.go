@@ -14,7 +14,7 @@ func (p *round) replaceLost(g *hostedGroup) *move {
 	for from, r := range g.Replicas {
 		why := ""
 		switch {
-		case p.gone(r):
+		case p.Nodes.gone(r):
 			why = "has lost its data"
 		case p.Broken[Site{g.ID, r.Node}]:
 			why = "is in quarantine"
@@ -25,7 +25,7 @@ func (p *round) replaceLost(g *hostedGroup) *move {
 			return m
 		}
 		home := &p.hosts[g.nodes[from]]
-		again := !p.gone(r) && !p.Outdated[Site{g.ID, r.Node}] && r.Generation > max(home.Joined, 1) // it was replaced there before, and that did not help
+		again := !p.Nodes.gone(r) && !p.Outdated[Site{g.ID, r.Node}] && r.Generation > max(home.Joined, 1) // it was replaced there before, and that did not help
 		if home.fit && !home.takes && !again {
 			return &move{group: g, from: from, to: g.nodes[from], why: why, cold: g.cold[from]}
 		}
@@ -220,7 +220,7 @@ func (p *round) suits(g *hostedGroup, node int) bool {
 		return false
 	}
 	if reader, reads := g.reader(n.ID); len(g.Readers) > 0 && reads {
-		return !p.gone(reader) && !p.Broken[Site{g.ID, n.ID}]
+		return !p.Nodes.gone(reader) && !p.Broken[Site{g.ID, n.ID}]
 	}
 	return p.fits(g, node)
 }

@@ -70,7 +70,7 @@ func (pl Planner) Next() []Proposal {
 // WaitingSplits says for people why splits do not begin, although the cluster should have more groups.
 func (pl Planner) WaitingSplits() []string {
 	p := pl.plan()
-	if len(p.found) > 0 || pl.cluster.numGroups() > len(pl.cluster.Groups) {
+	if len(p.found) > 0 || pl.cluster.Groups.numWithChildren() > len(pl.cluster.Groups) {
 		return nil
 	}
 	return p.obstacles

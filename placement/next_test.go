@@ -113,7 +113,7 @@ func (w *walk) changeRoles(p Proposal) {
 		}
 		for _, other := range w.Groups {
 			site := Site{other.ID, to}
-			if other.Change == nil && other.IsCold(to) && w.Awake[site] && !w.Broken[site] && !w.gone(other.Replicas[other.on(to)]) {
+			if other.Change == nil && other.IsCold(to) && w.Awake[site] && !w.Broken[site] && !w.Nodes.gone(other.Replicas[other.on(to)]) {
 				w.Fatalf("%v, where group %d is still in memory", p.Summary(), other.ID)
 			}
 		}
@@ -175,7 +175,7 @@ func (w *walk) event() {
 		replicas := w.Groups[group-1].Replicas
 		w.Broken[Site{group, replicas[i%len(replicas)].Node}] = true
 	case 8:
-		m, err = w.WithGroups(min(w.numGroups()+1, 16))
+		m, err = w.WithGroups(min(w.Groups.numWithChildren()+1, 16))
 	case 10:
 		if len(w.Memory) == 0 {
 			m, err = w.WithReaders(w.node(i).Zone, rapid.IntRange(0, 3).Draw(w.T, "readers")) // refused without zones
@@ -340,7 +340,7 @@ func (w *walk) checkSettled() {
 		}
 		others := slices.DeleteFunc(slices.Clone(serving), func(n Node) bool { return g.on(n.ID) >= 0 || n.Witness || !room(g, n) })
 		w.checkSettledRoles(g, func(n Node) bool { return slices.Contains(serving, n) && room(g, n) })
-		voters := mostVoters(serving, func(Node) bool { return true })
+		voters := serving.mostVoters(func(Node) bool { return true })
 		if want := min(w.Copies, voters-(voters+1)%2); len(g.Replicas) < want && len(others) > 0 {
 			w.Fatalf("group %d has %d replicas, want %d", g.ID, len(g.Replicas), want)
 		}
@@ -354,7 +354,7 @@ func (w *walk) checkSettled() {
 		}
 		for _, r := range g.Replicas {
 			home, _ := w.Node(r.Node)
-			if len(others) > 0 && (home.State != Member || w.gone(r)) {
+			if len(others) > 0 && (home.State != Member || w.Nodes.gone(r)) {
 				w.Fatalf("group %d stays on %+v", g.ID, home)
 			}
 			for _, n := range others {

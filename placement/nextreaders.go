@@ -85,7 +85,7 @@ func (p *readerPlanner) next(g Group) (Change, bool) {
 func (p *readerPlanner) flaw(g Group, r Replica) string {
 	home, _ := p.Node(r.Node)
 	switch {
-	case p.gone(r):
+	case p.Nodes.gone(r):
 		return "has lost its data"
 	case p.Broken[Site{g.ID, r.Node}]:
 		return "is in quarantine"
@@ -111,7 +111,7 @@ func (p *readerPlanner) successor(g Group, r Replica) string {
 
 // lacking returns how many readers a group should have in a zone beside those that it has.
 func (p *readerPlanner) lacking(g Group, zone string) int {
-	wanted, has := p.readersIn(zone), 0
+	wanted, has := p.Readers.in(zone), 0
 	for _, r := range g.Members() {
 		if n, _ := p.Node(r.Node); n.Zone != zone || slices.Contains(g.Cold, r.Node) {
 			continue

@@ -50,7 +50,7 @@ func (p *round) noteUnsettledRoles() {
 				unsettled = p.Awake[site]
 			}
 			if unsettled && p.isSound(placed.ID, r) && placed.Change == nil {
-				node, _ := p.findNode(r.Node)
+				node, _ := p.Nodes.find(r.Node)
 				p.hosts[node].takes = true
 				p.hosted[i].shifts = true
 			}
@@ -115,7 +115,7 @@ func (p *round) crowding(g *hostedGroup, n *host, without int) (rating int) {
 			rating += closeness(&n.Node, &p.hosts[node].Node)
 		}
 	}
-	if rating == 0 && p.Settings.MemoryCopies != 0 && p.readersIn(n.Zone) > 0 {
+	if rating == 0 && p.Settings.MemoryCopies != 0 && p.Readers.in(n.Zone) > 0 {
 		return -1
 	}
 	return rating

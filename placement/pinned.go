@@ -8,6 +8,9 @@ import (
 // MaxPinned is how many keys can be pinned. Each node has the map with all of them.
 const MaxPinned = 32
 
+// PinnedKeys are the keys whose reads clients always spread over all nodes, ascending.
+type PinnedKeys [][]byte
+
 // WithPinned returns the map with another pinned key, or without one.
 func (m Map) WithPinned(key []byte, end bool) (Map, error) {
 	i, found := slices.BinarySearchFunc(m.Pinned, key, bytes.Compare)
@@ -21,19 +24,19 @@ func (m Map) WithPinned(key []byte, end bool) (Map, error) {
 		next.Pinned = slices.Insert(next.Pinned, i, slices.Clone(key))
 	}
 	next.Epoch++
-	if err := next.checkPinned(); err != nil {
+	if err := next.Pinned.check(); err != nil {
 		return m, err
 	}
 	return next, nil
 }
 
-// checkPinned wants keys that ascend, and not too many.
-func (m Map) checkPinned() error {
-	if len(m.Pinned) > MaxPinned {
-		return refuse("pinned keys", "there are %d; there can be %d", len(m.Pinned), MaxPinned)
+// check wants keys that ascend, and not too many.
+func (keys PinnedKeys) check() error {
+	if len(keys) > MaxPinned {
+		return refuse("pinned keys", "there are %d; there can be %d", len(keys), MaxPinned)
 	}
-	for i, key := range m.Pinned {
-		if len(key) == 0 || i > 0 && bytes.Compare(m.Pinned[i-1], key) >= 0 {
+	for i, key := range keys {
+		if len(key) == 0 || i > 0 && bytes.Compare(keys[i-1], key) >= 0 {
 			return refuse("pinned keys", "do not ascend")
 		}
 	}

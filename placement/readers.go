@@ -18,6 +18,9 @@ type ZoneReaders struct {
 	Count int    `codec:"count"` // at least 1
 }
 
+// Zones are the zones in which groups have readers, ascending.
+type Zones []ZoneReaders
+
 // WithReaders changes how many readers each group should have in a zone. The zone may have no nodes yet.
 func (m Map) WithReaders(zone string, count int) (Map, error) {
 	if count < 0 || count > maxReaders {
@@ -36,22 +39,22 @@ func (m Map) WithReaders(zone string, count int) (Map, error) {
 		next.Readers = slices.Insert(next.Readers, i, ZoneReaders{zone, count})
 	}
 	next.Epoch++
-	if err := next.checkZones(); err != nil {
+	if err := next.Readers.check(); err != nil {
 		return m, err
 	}
 	return next, nil
 }
 
-// checkZones wants zones that are valid and ascend, and not too many readers.
-func (m Map) checkZones() error {
+// check wants zones that are valid and ascend, and not too many readers.
+func (zones Zones) check() error {
 	sum := 0
-	for i, z := range m.Readers {
+	for i, z := range zones {
 		sum += z.Count
 		switch {
 		case CheckNodeID(z.Zone) != nil:
 			return refuse("zone", "is %.100q; it must have 1 to %d of the characters A-Z, a-z, 0-9, '.', '_' and '-'", z.Zone, maxNodeID)
-		case i > 0 && z.Zone <= m.Readers[i-1].Zone:
-			return refuse("zones", "%s comes after %s; they must ascend", z.Zone, m.Readers[i-1].Zone)
+		case i > 0 && z.Zone <= zones[i-1].Zone:
+			return refuse("zones", "%s comes after %s; they must ascend", z.Zone, zones[i-1].Zone)
 		case z.Count < 1 || sum > maxReaders:
 			return refuse("readers", "zone %s has %d, and all zones have %d; each group can have 1 to %d", z.Zone, z.Count, sum, maxReaders)
 		}
@@ -65,9 +68,9 @@ func (g Group) reader(node string) (r Replica, found bool) {
 	return r, found && g.on(node) < 0
 }
 
-// readersIn returns how many readers a group should have in a zone.
-func (m Map) readersIn(zone string) int {
-	for _, z := range m.Readers {
+// in returns how many readers a group should have in a zone.
+func (zones Zones) in(zone string) int {
+	for _, z := range zones {
 		if z.Zone == zone {
 			return z.Count
 		}
@@ -85,11 +88,11 @@ func (m Map) voting() func(Node) bool {
 		}
 		zone := cmp.Or(n.Zone, "/"+n.ID) // a node without a zone fails alone
 		zones[zone] = true
-		if m.readersIn(n.Zone) == 0 {
+		if m.Readers.in(n.Zone) == 0 {
 			otherZones[zone] = true
 		}
 	}
-	others := mostVoters(m.Nodes, func(n Node) bool { return n.State == Member && m.readersIn(n.Zone) == 0 })
+	others := m.Nodes.mostVoters(func(n Node) bool { return n.State == Member && m.Readers.in(n.Zone) == 0 })
 	all := others < m.WantedCopies() || len(otherZones) < 3 && len(zones) >= 3
-	return func(n Node) bool { return all || m.readersIn(n.Zone) == 0 }
+	return func(n Node) bool { return all || m.Readers.in(n.Zone) == 0 }
 }

@@ -26,7 +26,7 @@ func (w *walk) checkReaders() {
 				if !votes(n) && !w.roles { // the other nodes may be witnesses
 					t.Fatalf("group %d keeps its voter on %+v, where nobody should vote", g.ID, n)
 				}
-			} else if readers[n.Zone]++; n.State != Member || m.gone(r) {
+			} else if readers[n.Zone]++; n.State != Member || m.Nodes.gone(r) {
 				t.Fatalf("group %d keeps its reader on %+v", g.ID, n)
 			}
 		}
@@ -36,7 +36,7 @@ func (w *walk) checkReaders() {
 			}
 		}
 		for _, zone := range []string{"", "a", "b", "c"} {
-			want := min(m.readersIn(zone), living[zone])
+			want := min(m.Readers.in(zone), living[zone])
 			if voters[zone] > 0 {
 				want = 0
 			}

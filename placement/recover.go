@@ -8,7 +8,7 @@ const recoveredAhead = 1 << 20
 // WithRecovered lets a group go on from its replica on a node alone, since the others are lost. The replica becomes warm, so
 // it refuses a witness.
 func (m Map) WithRecovered(group uint64, node string) (Map, error) {
-	i, found := m.findGroup(group)
+	i, found := m.Groups.find(group)
 	if !found {
 		return m, refuse("group", "%d is not in the cluster", group)
 	}
@@ -16,7 +16,7 @@ func (m Map) WithRecovered(group uint64, node string) (Map, error) {
 	if !found {
 		return m, refuse("node", "%.100q has no replica of group %d", node, group)
 	}
-	if m.IsWitness(node) {
+	if m.Nodes.IsWitness(node) {
 		return m, refuse("node", "%s is a witness, and cannot serve group %d: restart it without --witness and with enough memory", node, group)
 	}
 	m.Epoch++
@@ -57,16 +57,16 @@ func (m Map) WithSurvivors(survivors []string) (next Map, revived, lost []uint64
 		}
 	}
 	for _, g := range m.Groups {
-		voters := slices.DeleteFunc(slices.Clone(g.Replicas), m.gone)
+		voters := slices.DeleteFunc(slices.Clone(g.Replicas), m.Nodes.gone)
 		_, here := g.Member(survivors[0])
 		switch {
 		case 2*len(voters) > len(g.Replicas):
 		case here:
-			first, _ := m.findNode(survivors[0])
+			first, _ := m.Nodes.find(survivors[0])
 			m.Nodes[first].Witness = false
 			m, _ = m.WithRecovered(g.ID, survivors[0]) // it has a replica there
 			revived = append(revived, g.ID)
-		case len(slices.DeleteFunc(g.Members(), m.gone)) == 0:
+		case len(slices.DeleteFunc(g.Members(), m.Nodes.gone)) == 0:
 			lost = append(lost, g.ID)
 		}
 	}

@@ -51,7 +51,7 @@ func (p *round) countReaderRepairs() (count int) {
 	}
 	for _, next := range NewPlanner(p.Map, p.Report).nextReaders(p.space, p.found) {
 		old := next.Change.Drop
-		if old != nil && (p.gone(*old) || p.Broken[Site{next.Group, old.Node}]) {
+		if old != nil && (p.Nodes.gone(*old) || p.Broken[Site{next.Group, old.Node}]) {
 			count++
 		}
 	}

@@ -14,7 +14,7 @@ func splitting(t *testing.T, m Map) Map {
 	for _, p := range NewPlanner(m, filled(m, 10)).Next() {
 		m = sure(t)(m.WithChange(p.Group, p.Change))
 	}
-	if m.numGroups() == len(m.Groups) {
+	if m.Groups.numWithChildren() == len(m.Groups) {
 		t.Fatal("no split has begun")
 	}
 	return m

@@ -37,7 +37,7 @@ func newSpace(m Map, r Report) *space {
 	for _, g := range m.Groups {
 		s.needed = max(s.needed, scale(r.Logical[g.ID], s.largest, max(s.shares[g.ID], 1)))
 		for _, replica := range g.inMemory() {
-			if node, found := m.findNode(replica.Node); found && !m.gone(replica) {
+			if node, found := m.Nodes.find(replica.Node); found && !m.Nodes.gone(replica) {
 				s.used[node] += r.Logical[g.ID]
 			}
 		}
@@ -88,13 +88,13 @@ func (pl Planner) LacksRoom() bool {
 	missing := func(r Report) (n int) {
 		_, after := NewPlanner(pl.cluster, r).Foresee()
 		for _, g := range after.Groups {
-			n += pl.cluster.WantedCopies() - after.Copied(g)
+			n += pl.cluster.WantedCopies() - after.Nodes.Copied(g)
 		}
 		return n
 	}
 	empty := pl.report
 	empty.Logical = nil
-	return pl.cluster.sized() && slices.ContainsFunc(pl.cluster.Groups, func(g Group) bool { return pl.cluster.Copied(g) < pl.cluster.WantedCopies() }) && missing(pl.report) > missing(empty)
+	return pl.cluster.sized() && slices.ContainsFunc(pl.cluster.Groups, func(g Group) bool { return pl.cluster.Nodes.Copied(g) < pl.cluster.WantedCopies() }) && missing(pl.report) > missing(empty)
 }
 
 // widen begins the moves, or else the split, that raise the limit. No step lowers it.
@@ -134,7 +134,7 @@ func (p *round) heldAfterMoves() []int64 {
 	for _, g := range p.Groups {
 		c := g.Change
 		if c != nil && c.Drop != nil && !c.Keep && c.Drop.Node != c.Add.Node && !slices.Contains(g.Cold, c.Drop.Node) {
-			node, _ := p.findNode(c.Drop.Node)
+			node, _ := p.Nodes.find(c.Drop.Node)
 			held[node] -= p.space.shares[g.ID]
 		}
 	}
@@ -152,7 +152,7 @@ func (p *round) splitForRoom() {
 	limit := p.space.limit()
 	setsLimit := func(node int) bool { return p.space.limitOn(node, p.space.held[node]) < limit+limit/moveGain }
 	for _, g := range candidates {
-		if p.maySplit() && len(p.Groups)+len(p.found) < p.mostGroups(p.dataNodes()) && slices.ContainsFunc(g.warmNodes(), setsLimit) {
+		if p.maySplit() && len(p.Groups)+len(p.found) < p.mostGroups(p.Nodes.numData()) && slices.ContainsFunc(g.warmNodes(), setsLimit) {
 			p.splitGroup(g, forRoom)
 		}
 	}
@@ -174,17 +174,17 @@ func (p *round) needsSplit() bool {
 // are too coarse cannot be split, for example because of large keys.
 func (p *round) nextSplitIsSmall() bool {
 	next := p.largest()
-	return len(next) > 0 && p.space.shares[next[0].ID]*int64(p.mostGroups(p.dataNodes())) < wholeShare
+	return len(next) > 0 && p.space.shares[next[0].ID]*int64(p.mostGroups(p.Nodes.numData())) < wholeShare
 }
 
 // nextSplitIsLarge reports whether the group to split next has over half of a node's even share of the cluster's records, and the nodes'
 // memory sets the limits. With cold replicas a node holds less, so smaller groups are large.
 func (p *round) nextSplitIsLarge() bool {
 	next := p.largest()
-	if len(next) == 0 || len(p.Dormant) > 0 || p.leastRoom() == 0 {
+	if len(next) == 0 || len(p.Dormant) > 0 || p.Nodes.leastRoom() == 0 {
 		return false
 	}
-	return 2*p.space.shares[next[0].ID]*int64(p.dataNodes()*p.WantedCopies()) > wholeShare*int64(p.fewestWarm)
+	return 2*p.space.shares[next[0].ID]*int64(p.Nodes.numData()*p.WantedCopies()) > wholeShare*int64(p.fewestWarm)
 }
 
 // tooCoarseAfterMoves reports whether moves alone cannot use the nodes' memory.
@@ -233,7 +233,7 @@ func (p *round) atRest() bool {
 	limit := max(p.space.limit(), p.Settings.MaxBytes)
 	return !slices.ContainsFunc(p.hosted, func(g hostedGroup) bool {
 		own := max(scale(limit, p.space.shares[g.ID], p.space.largest), MinCapacity) + max(p.memoryLoan(g.ID), 0)
-		return g.changes || p.Copied(g.Group) < p.wanted || p.Logical[g.ID] > own+own/2
+		return g.changes || p.Nodes.Copied(g.Group) < p.wanted || p.Logical[g.ID] > own+own/2
 	})
 }
 
@@ -264,14 +264,14 @@ func (p *round) tooCoarse() bool {
 	}
 	warm := p.fewestWarm
 	places := min(p.placesAt(higher, zoneOf), p.placesAt(higher, machineOf))
-	uneven := p.space.spare > 0 && p.leastRoom() > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return 3*p.space.shares[g.ID] < 2*p.space.largest })
+	uneven := p.space.spare > 0 && p.Nodes.leastRoom() > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return 3*p.space.shares[g.ID] < 2*p.space.largest })
 	return nodes > warm && len(p.Groups) < p.mostGroups(nodes) && p.space.limit() >= 2*MinCapacity && (idle || uneven || places >= p.warmSlots())
 }
 
 // warmSlots returns how many copies of slots the nodes have in memory, if no group lacks a replica.
 func (p *round) warmSlots() int {
 	slots := p.wanted * Slots
-	even := p.evenShares()
+	even := p.Slots.evenShares()
 	for _, g := range p.Groups {
 		slots -= len(g.Cold) * int(even[g.ID]/slotShare)
 	}

@@ -84,7 +84,7 @@ func newRound(m Map, r Report) *round {
 			p.hosts[i].memory, p.hosts[i].size = 0, usual
 		}
 	}
-	fit := mostVoters(m.Nodes, func(n Node) bool { return r.takesReplicas(n) && p.votes(n) })
+	fit := m.Nodes.mostVoters(func(n Node) bool { return r.takesReplicas(n) && p.votes(n) })
 	p.wanted = min(m.WantedCopies(), fit-(fit+1)%2)
 	for i, g := range m.Groups {
 		p.add(&p.hosted[i], g)
@@ -118,12 +118,12 @@ func (p *round) add(g *hostedGroup, placed Group) {
 		g.bulk = float64(p.space.shares[g.ID])
 	}
 	for place, replica := range g.Replicas {
-		g.nodes[place], _ = p.findNode(replica.Node)
+		g.nodes[place], _ = p.Nodes.find(replica.Node)
 		g.cold[place] = slices.Contains(g.Cold, replica.Node)
 	}
 	p.count(g, 1)
 	for _, r := range g.Readers {
-		n, _ := p.findNode(r.Node)
+		n, _ := p.Nodes.find(r.Node)
 		p.hosts[n].bytes += g.bytes
 		p.hosts[n].warm++
 	}
@@ -137,14 +137,14 @@ func (p *round) add(g *hostedGroup, placed Group) {
 	case c.Surplus:
 		p.startDrop(g, slices.Index(g.Replicas, *c.Drop))
 	case c.Reader:
-		if n, found := p.findNode(c.Add.Node); found {
+		if n, found := p.Nodes.find(c.Add.Node); found {
 			p.hosts[n].takes = true
 		}
 		p.startSending(g)
 	case c.Child != nil:
 		p.startSplit(g, *c.Child)
 	default:
-		to, _ := p.findNode(c.Add.Node)
+		to, _ := p.Nodes.find(c.Add.Node)
 		from := -1
 		if c.Drop != nil {
 			from = slices.Index(g.Replicas, *c.Drop)
@@ -164,7 +164,7 @@ func (p *round) sound(g Group) (places []int) {
 }
 
 func (p *round) isSound(group uint64, r Replica) bool {
-	return !p.Silent[r.Node] && !p.gone(r) && !p.Broken[Site{group, r.Node}]
+	return !p.Silent[r.Node] && !p.Nodes.gone(r) && !p.Broken[Site{group, r.Node}]
 }
 
 // count adds the replicas of a group to their nodes, or takes them away.

@@ -82,19 +82,9 @@ func (m Map) Rule(prefix string) (rule.Rule, bool) {
 	return rule.Rule{}, false
 }
 
-// NumSlots returns how many slots a group has.
-func (m Map) NumSlots(group uint64) (n int) {
-	for _, owner := range m.Slots {
-		if owner == group {
-			n++
-		}
-	}
-	return n
-}
-
 func (m Map) checkRules() error {
 	if len(m.Rules) > 0 && !compat.At(m.FeatureLevel).MemoryRules {
-		return refuse("rule", "needs feature level %d: update all nodes, then run ringraft cluster upgrade", op.MemoryRules)
+		return needsLevel("rule", op.MemoryRules)
 	}
 	if len(m.Rules) > rule.MaxRules && !compat.At(m.FeatureLevel).Tenants {
 		return refuse("rule", "a cluster can have %d rules; remove one first", rule.MaxRules)

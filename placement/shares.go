@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"math/bits"
@@ -57,13 +56,13 @@ func (m Map) WithDivision(d Division) Map {
 	}
 	m.Groups = slices.Clone(m.Groups)
 	for _, g := range d.Groups {
-		if i, found := m.findGroup(g.Group); found {
+		if i, found := m.Groups.find(g.Group); found {
 			m.Groups[i].Shares = &g.Shares
 			m.Groups[i].Undivided = false
 		}
 	}
 	for _, g := range d.Loans {
-		if i, found := m.findGroup(g.Group); found {
+		if i, found := m.Groups.find(g.Group); found {
 			m.Groups[i].Loans = g.Shares.orNil()
 		}
 	}
@@ -111,31 +110,9 @@ func (s *Shares) part(slots, of int64) *Shares {
 	return part
 }
 
-// otherHalf returns the group with which a group still has its limits in common, or noGroup.
-func (m Map) otherHalf(group uint64) uint64 {
-	for _, g := range m.Groups {
-		switch {
-		case g.Undivided && g.ID == group:
-			return g.Parent
-		case g.Undivided && g.Parent == group:
-			return g.ID
-		}
-	}
-	return noGroup
-}
-
-// evenShares returns the shares that follow from the groups' slots.
-func (m Map) evenShares() map[uint64]int64 {
-	shares := map[uint64]int64{}
-	for _, group := range m.Slots {
-		shares[group] += slotShare
-	}
-	return shares
-}
-
 // memoryShares returns each group's share of the memory, and the largest. Undivided halves count as one group for that.
 func (m Map) memoryShares() (shares map[uint64]int64, largest int64) {
-	shares = m.evenShares()
+	shares = m.Slots.evenShares()
 	largest = slotShare
 	for _, g := range m.Groups {
 		if g.Shares != nil && g.Shares.Memory > 0 && m.Settings.Automatic {
@@ -151,29 +128,20 @@ func (m Map) memoryShares() (shares map[uint64]int64, largest int64) {
 	return shares, largest
 }
 
-// quotaShare returns a group's share of a quota. even is the result of evenShares.
-func (m Map) quotaShare(group uint64, prefix string, even map[uint64]int64) int64 {
-	g, _ := m.Group(group)
-	if g.Shares == nil {
-		return even[group]
-	}
-	return cmp.Or(g.Shares.Quotas[prefix], even[group])
-}
-
 // QuotasOf returns a group's part of each rule's quota with its loan, in bytes. It returns nil if they all follow from its slots.
 func (m Map) QuotasOf(group uint64) (quotas []int64) {
 	g, _ := m.Group(group)
-	other := m.otherHalf(group)
-	loans := m.loansOf(group).Quotas
+	other := m.Groups.otherHalf(group)
+	loans := m.Groups.loansOf(group).Quotas
 	if other == noGroup && len(g.shares().Quotas) == 0 && len(loans) == 0 {
 		return nil
 	}
-	even := m.evenShares()
+	even := m.Slots.evenShares()
 	for _, r := range m.Rules {
 		quota := r.MaxBytes
 		if rulematch.DividesQuota(r) {
-			share := m.quotaShare(group, r.Prefix, even) + m.quotaShare(other, r.Prefix, even)
-			share = max(share, even[group]/leastQuotaPart) + loans[r.Prefix] + m.loansOf(other).Quotas[r.Prefix]
+			share := m.Groups.quotaShare(group, r.Prefix, even) + m.Groups.quotaShare(other, r.Prefix, even)
+			share = max(share, even[group]/leastQuotaPart) + loans[r.Prefix] + m.Groups.loansOf(other).Quotas[r.Prefix]
 			quota = scaleUp(r.MaxBytes, max(share, 1), wholeShare)
 		}
 		quotas = append(quotas, quota)

@@ -22,35 +22,14 @@ type SlotRun struct {
 	Last  uint16 `codec:"last"`
 }
 
-// Child returns the group with an id that is being made.
-func (m Map) Child(id uint64) (c Child, found bool) {
-	for _, g := range m.Groups {
-		if g.Dividing() && g.Change.Child.Group == id {
-			return *g.Change.Child, true
-		}
-	}
-	return c, false
-}
-
 // Dividing reports whether the change of the group is a split.
 func (g Group) Dividing() bool { return g.Change != nil && g.Change.Child != nil }
-
-// numGroups counts the groups, with those that are being made.
-func (m Map) numGroups() int {
-	n := len(m.Groups)
-	for _, g := range m.Groups {
-		if g.Dividing() {
-			n++
-		}
-	}
-	return n
-}
 
 // WithGroups sets how many groups the cluster should have. Groups never merge.
 func (m Map) WithGroups(n int) (Map, error) {
 	switch {
-	case n < m.numGroups():
-		return m, refuse("groups", "are %d already, and cannot be merged; to get fewer, restore a backup into a new cluster", m.numGroups())
+	case n < m.Groups.numWithChildren():
+		return m, refuse("groups", "are %d already, and cannot be merged; to get fewer, restore a backup into a new cluster", m.Groups.numWithChildren())
 	case n > MaxGroups:
 		return m, refuse("groups", "is %d; the limit is %d", n, MaxGroups)
 	case n != m.Wanted:
@@ -62,7 +41,7 @@ func (m Map) WithGroups(n int) (Map, error) {
 
 // born completes a child for a change that begins: its id, its slots, and the generations of its replicas.
 func (m Map) born(parent uint64, c Child) (*Child, error) {
-	if m.numGroups() >= MaxGroups {
+	if m.Groups.numWithChildren() >= MaxGroups {
 		return nil, refuse("groups", "are %d already, the limit", MaxGroups)
 	}
 	for _, g := range m.Groups {
@@ -75,50 +54,11 @@ func (m Map) born(parent uint64, c Child) (*Child, error) {
 	for i := range c.Replicas {
 		c.Replicas[i].Generation = m.Epoch
 	}
-	c.Slots = m.half(parent, c.Group)
+	c.Slots = m.Slots.half(parent, c.Group)
 	if len(c.Slots) == 0 {
 		return nil, refuse("group", "%d has only one slot", parent)
 	}
 	return &c, nil
-}
-
-// half returns the slots that a child takes from its parent: half of them, those nearest before the child's points on the ring.
-func (m Map) half(parent, child uint64) (runs []SlotRun) {
-	left := 0
-	for _, owner := range m.Slots {
-		if owner == parent {
-			left++
-		}
-	}
-	var taken []uint16
-	for slot := range newRing([]uint64{child}).nearest() {
-		if len(taken) == left/2 {
-			break
-		}
-		if m.Slots[slot] == parent {
-			taken = append(taken, slot)
-		}
-	}
-	slices.Sort(taken)
-	for _, slot := range taken {
-		if n := len(runs); n > 0 && runs[n-1].Last+1 == slot {
-			runs[n-1].Last = slot
-		} else {
-			runs = append(runs, SlotRun{slot, slot})
-		}
-	}
-	return runs
-}
-
-// Kept returns a slot that a group keeps when it is divided.
-func (m Map) Kept(parent Group) uint16 {
-	for slot, owner := range m.Slots {
-		leaves := slices.ContainsFunc(parent.Change.Child.Slots, func(r SlotRun) bool { return int(r.First) <= slot && slot <= int(r.Last) })
-		if owner == parent.ID && !leaves {
-			return uint16(slot)
-		}
-	}
-	return 0 // half keeps at least one
 }
 
 // publish adds a child to the groups, with its slots. at is the index of the parent's log at which it has left. It is 0 in a
@@ -135,10 +75,10 @@ func (m Map) publish(parent uint64, c Child, at uint64) Map {
 			m.Slots[slot] = c.Group
 		}
 	}
-	parentAt, _ := m.findGroup(parent)
-	childAt, _ := m.findGroup(c.Group)
-	kept := int64(m.NumSlots(parent))
-	given := int64(m.NumSlots(c.Group))
+	parentAt, _ := m.Groups.find(parent)
+	childAt, _ := m.Groups.find(c.Group)
+	kept := int64(m.Slots.Count(parent))
+	given := int64(m.Slots.Count(c.Group))
 	whole := m.Groups[parentAt].Shares
 	m.Groups[parentAt].Shares = whole.part(kept, kept+given)
 	m.Groups[childAt].Shares = whole.part(given, kept+given)
@@ -157,16 +97,4 @@ func (m Map) GroupAt(slot uint16, index uint64) uint64 {
 		g, _ = m.Group(g.Parent)
 	}
 	return g.ID
-}
-
-// Descends reports whether a group is another one, or was made from it.
-func (m Map) Descends(group, from uint64) bool {
-	for group != from {
-		g, known := m.Group(group)
-		if !known || g.Parent == noGroup || g.Parent == group {
-			return false
-		}
-		group = g.Parent
-	}
-	return true
 }

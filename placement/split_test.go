@@ -57,7 +57,7 @@ func TestDividedGroupsKeepTheirSlots(t *testing.T) {
 				t.Fatalf("%d groups, want %d; %v", len(m.Groups), groups, err)
 			}
 			for slot, owner := range m.Slots {
-				if !m.Descends(owner, before.Slots[slot]) {
+				if !m.Groups.Descends(owner, before.Slots[slot]) {
 					t.Fatalf("slot %d went from group %d to %d", slot, before.Slots[slot], owner)
 				}
 			}

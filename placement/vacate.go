@@ -14,12 +14,12 @@ func (pl Planner) Vacate(node string, s NodeState) ([]Proposal, error) {
 		return nil, err
 	}
 	moves, after := NewPlanner(next, pl.report).Foresee()
-	if len(after.namedOn(node)) == 0 {
+	if len(after.Groups.namedOn(node)) == 0 {
 		return moves, nil
 	}
 	pl.report.Memory, pl.report.Logical = nil, nil
 	_, emptied := NewPlanner(next, pl.report).Foresee()
-	if len(emptied.namedOn(node)) > 0 {
+	if len(emptied.Groups.namedOn(node)) > 0 {
 		return nil, refuse("node", "no other node can take its replicas")
 	}
 	if pl.cluster.sized() {
@@ -27,20 +27,10 @@ func (pl Planner) Vacate(node string, s NodeState) ([]Proposal, error) {
 			FormatSize(max(emptied.WithLimits().Capacity()/int64(len(pl.cluster.Groups))>>20<<20, MinCapacity)))
 	}
 	bytes := int64(0)
-	for _, g := range pl.cluster.namedOn(node) {
+	for _, g := range pl.cluster.Groups.namedOn(node) {
 		bytes += pl.report.Bytes[g]
 	}
 	return nil, refuse("node", "the other nodes have no room for its %.1f GiB: they fill at most %d %% of --memory", float64(bytes)/(1<<30), Fullest)
-}
-
-// namedOn returns the groups that name a replica on a node, even if its data is lost.
-func (m Map) namedOn(node string) (groups []uint64) {
-	for _, g := range m.Groups {
-		if g.on(node) >= 0 {
-			groups = append(groups, g.ID)
-		}
-	}
-	return groups
 }
 
 // CheckSilent returns nil if others should replace a node that has been silent for too long.

@@ -109,7 +109,7 @@ func TestTheGroupsWithTheOldestKeysGiveWay(t *testing.T) {
 				t.Errorf("a node holds %d of 1000 MiB", held)
 			}
 			c.compete(func(uint64) describer { return usedEvenly })
-			if c.HasLoans() {
+			if c.Groups.HasLoans() {
 				t.Errorf("with even use, the groups end with %v", c.bytes)
 			}
 		})

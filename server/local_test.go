@@ -184,7 +184,7 @@ func TestALocalClusterWithAWitnessSurvivesAStop(t *testing.T) {
 		local.Start(id)
 	}
 	m, err := c.Map(ctx)
-	if err != nil || !m.IsWitness("n3") {
+	if err != nil || !m.Nodes.IsWitness("n3") {
 		t.Errorf("the nodes are %+v, %v; want n3 as a witness", m.Nodes, err)
 	}
 }

@@ -54,7 +54,7 @@ func Recover(store Store, node string, survivors []string) (r Recovery, commit f
 	if voting := slices.DeleteFunc(slices.Clone(now.Voters()), func(v string) bool { return !slices.Contains(survivors, v) }); 2*len(voting) > len(now.Voters()) {
 		return r, nil, op.Invalid("cluster", "has not lost its majority: start %s, and it recovers by itself", strings.Join(voting, " and "))
 	}
-	r.Witness = now.IsWitness(node)
+	r.Witness = now.Nodes.IsWitness(node)
 	var revived []uint64
 	r.Map, revived, r.Lost = now.WithSurvivors(survivors)
 	if err := r.Map.Check(); err != nil {

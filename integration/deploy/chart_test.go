@@ -181,7 +181,7 @@ func TestChartWithAWitness(t *testing.T) {
 	}
 	p.Connect()
 	m, err := p.Client.Map(t.Context())
-	if err != nil || !m.IsWitness(witness.ID) || m.MaxMemory() < 1<<30 {
+	if err != nil || !m.Nodes.IsWitness(witness.ID) || m.MaxMemory() < 1<<30 {
 		t.Fatalf("the nodes are %+v, with maxmemory %d, %v; want a witness, and the limit of the others", m.Nodes, m.MaxMemory(), err)
 	}
 

@@ -60,7 +60,7 @@ func ClusterView(ctx context.Context, c *client.Client) ([]string, error) {
 	if m.FeatureLevel < op.Corrections {
 		return v.lines, v.err
 	}
-	if m.IsWitness(Witness) {
+	if m.Nodes.IsWitness(Witness) {
 		v.say("cluster witness %s, cold %v, hash %s", Witness, m.Groups[0].Cold, m.Limits().Hash)
 	}
 	v.say("cluster readers %v", m.Readers)

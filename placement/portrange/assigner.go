@@ -47,7 +47,7 @@ func (a *Assigner) Missing() int {
 
 // Follow assigns ports to the node's replicas in a new map. Calls must not overlap.
 func (a *Assigner) Follow(m *placement.Map, node string) {
-	if a == nil || m.IsWitness(node) {
+	if a == nil || m.Nodes.IsWitness(node) {
 		return
 	}
 	groups := GroupsByNode(m)[node]

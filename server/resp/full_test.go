@@ -66,7 +66,7 @@ func fillEvenly(node *testNode, c *testClient) {
 // emptiestGroup returns the group with the fewest bytes per slot.
 func emptiestGroup(node *testNode) uint64 {
 	groups := slices.DeleteFunc(node.Shard.Status().Replicas, func(r clusterop.ReplicaStatus) bool { return r.Group == 0 })
-	perSlot := func(r clusterop.ReplicaStatus) int64 { return r.Bytes / int64(node.Map().NumSlots(r.Group)) }
+	perSlot := func(r clusterop.ReplicaStatus) int64 { return r.Bytes / int64(node.Map().Slots.Count(r.Group)) }
 	return slices.MinFunc(groups, func(a, b clusterop.ReplicaStatus) int { return cmp.Compare(perSlot(a), perSlot(b)) }).Group
 }
 

@@ -26,7 +26,7 @@ func AwaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint
 		groups = append(groups, meta.Group)
 	}
 	for _, g := range m.Groups {
-		if m.Copied(g) < possible && !slices.Contains(held, g.ID) {
+		if m.Nodes.Copied(g) < possible && !slices.Contains(held, g.ID) {
 			groups = append(groups, g.ID)
 		}
 	}

@@ -58,7 +58,7 @@ func (c *Caller) Scan(ctx context.Context, o op.Scan, opts Options) op.Result {
 	}
 	last := o.Last
 	for {
-		o.Last = min(last, c.Map().Run(first))
+		o.Last = min(last, c.Map().Slots.Run(first))
 		res := c.do(ctx, o, opts)
 		if res.Err == errSplit { // by a new map
 			continue

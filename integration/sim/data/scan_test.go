@@ -20,7 +20,7 @@ func scanAll(c *simcluster.Cluster, prefix string, limit int, level op.Level, be
 	m := c.ClusterMap()
 	pages := 0
 	for slot := 0; slot < op.Slots; {
-		last := m.Run(uint16(slot))
+		last := m.Slots.Run(uint16(slot))
 		for cursor := op.ScanCursor(uint16(slot), nil); len(cursor) > 0; pages++ {
 			res := c.Do(op.Scan{Prefix: []byte(prefix), Cursor: cursor, Last: last, Limit: limit}, level)
 			for _, item := range res.Items {

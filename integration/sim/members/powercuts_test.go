@@ -127,7 +127,7 @@ func explains(m placement.Map, reset placement.Event, x miss) bool {
 	if at.After(x.answered) {
 		return false
 	}
-	own := m.Descends(m.GroupOf(m.SlotOf([]byte(x.key.name))), reset.Group) && !at.Before(x.key.since.Truncate(time.Millisecond))
+	own := m.Groups.Descends(m.GroupOf(m.SlotOf([]byte(x.key.name))), reset.Group) && !at.Before(x.key.since.Truncate(time.Millisecond))
 	return own || x.key.spanned && at.After(x.key.since.Add(-op.TxnLateness*time.Millisecond))
 }
 

@@ -43,7 +43,7 @@ func (c *Cluster) AwaitRoles() {
 			if s.Node == nil {
 				continue
 			}
-			if m.IsWitness(id) != s.Node.Status().Witness {
+			if m.Nodes.IsWitness(id) != s.Node.Status().Witness {
 				return false
 			}
 			for _, group := range m.Replicas(id) {

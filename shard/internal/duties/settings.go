@@ -27,7 +27,7 @@ func newSettings(g *group.Group) (want op.GroupSettings, differ bool) {
 	if m.Settings.Automatic && m.Divided != 0 && want.MaxBytes < have.MaxBytes {
 		want.MaxBytes = stretched(want.MaxBytes, min(g.FSM.Stats().Bytes, have.MaxBytes))
 	}
-	if want.Compact && m.Undivided(g.ID) {
+	if want.Compact && m.Groups.Undivided(g.ID) {
 		want.MaxBytes = min(want.MaxBytes, have.MaxBytes) // the group has lowered it by what the other half took
 	}
 	want.Rules = g.RulesIn(m)

@@ -18,7 +18,7 @@ func (g *Group) RulesIn(m *placement.Map) op.GroupRules {
 	}
 	known := g.rules.Load()
 	if known == nil || known.epoch != m.Epoch {
-		known = &encodedRules{m.Epoch, op.NewGroupRules(m.Rules, m.NumSlots(g.ID)).WithQuotas(m.QuotasOf(g.ID))}
+		known = &encodedRules{m.Epoch, op.NewGroupRules(m.Rules, m.Slots.Count(g.ID)).WithQuotas(m.QuotasOf(g.ID))}
 		g.rules.Store(known)
 	}
 	return known.rules

@@ -144,7 +144,7 @@ func (rs *Records) checkQuota(ctx context.Context, m *placement.Map, share quota
 		kept = use.Bytes - use.Evictable
 	}
 	r := m.Rules[share.rule]
-	quota := op.QuotaShare(r, m.NumSlots(share.group))
+	quota := op.QuotaShare(r, m.Slots.Count(share.group))
 	if quotas := m.QuotasOf(share.group); quotas != nil {
 		quota = quotas[share.rule]
 	}

@@ -82,7 +82,7 @@ func (r *Replica) noteUsage(m *placement.Map) (changed bool) {
 		return false
 	}
 	r.reported.applied = now.applied
-	hasLoans := m.HasLoans()
+	hasLoans := m.Groups.HasLoans()
 	differs := func(before, after, limit int64) bool {
 		most := max(before, after)
 		return most-min(before, after) > limit/usageStep && (hasLoans || most > limit/usageFloor)
@@ -146,7 +146,7 @@ func (r *Replica) describeLoans(s *clusterop.ReplicaStatus) {
 	if len(g.Loans.Quotas) == 0 || len(s.Rules.Rules) == 0 {
 		return
 	}
-	shares := op.NewGroupRules(m.Rules, m.NumSlots(g.ID)).WithQuotas(own.QuotasOf(g.ID)).Quotas()
+	shares := op.NewGroupRules(m.Rules, m.Slots.Count(g.ID)).WithQuotas(own.QuotasOf(g.ID)).Quotas()
 	s.Rules.Loans = map[string]int64{}
 	s.Rules.Kept = map[string]int64{}
 	for i, quota := range m.Rules {

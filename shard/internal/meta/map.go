@@ -41,7 +41,7 @@ const FirstGeneration = 1
 // PlacedIn returns a group's entry in a map, also for the child of an unfinished split.
 func PlacedIn(m *placement.Map, id uint64) placement.Group {
 	placed, known := m.Group(id)
-	if child, made := m.Child(id); made && !known {
+	if child, made := m.Groups.Child(id); made && !known {
 		return placement.Group{ID: id, Replicas: child.Replicas, Cold: child.Cold}
 	}
 	return placed

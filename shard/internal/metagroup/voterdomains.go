@@ -63,7 +63,7 @@ func (d voterDomains) compare(a, b placement.Replica) int {
 
 // witnesses returns the voters that are witnesses.
 func (d voterDomains) witnesses() []placement.Replica {
-	return slices.DeleteFunc(slices.Clone(d.voters), func(r placement.Replica) bool { return !d.cluster.IsWitness(r.Node) })
+	return slices.DeleteFunc(slices.Clone(d.voters), func(r placement.Replica) bool { return !d.cluster.Nodes.IsWitness(r.Node) })
 }
 
 // surplus returns the last voter on the fullest machine of the fullest zone, other than self. There must be two voters.

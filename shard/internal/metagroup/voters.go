@@ -102,7 +102,7 @@ func nextVoterStep(cluster placement.Map, members []consensus.Member, self strin
 	domains := newVoterDomains(cluster, members)
 	witnesses := domains.witnesses()
 	if 2*(len(witnesses)+1) > want { // one more would not be a minority
-		spare = slices.DeleteFunc(spare, func(r placement.Replica) bool { return cluster.IsWitness(r.Node) })
+		spare = slices.DeleteFunc(spare, func(r placement.Replica) bool { return cluster.Nodes.IsWitness(r.Node) })
 	}
 	tooManyWitnesses := 2*len(witnesses) > want
 	witnesses = slices.DeleteFunc(witnesses, func(r placement.Replica) bool { return r.Node == self })

@@ -155,7 +155,7 @@ func (ch *Children) Seed(s SeedRequest) ChildStatus {
 }
 
 func (ch *Children) childOf(s SeedRequest) (c placement.Child, wanted bool) {
-	c, found := ch.Map().Child(s.Group)
+	c, found := ch.Map().Groups.Child(s.Group)
 	return c, found && c.Replicas[0].Generation == s.Generation
 }
 

@@ -292,7 +292,7 @@ func (p *Parent) releaseSlots(ctx context.Context, placed placement.Group, to *C
 	for _, run := range c.Slots {
 		split.Slots = append(split.Slots, groupop.SlotRun(run))
 	}
-	hold := txnop.Hold{OnSlot: p.current().Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
+	hold := txnop.Hold{OnSlot: p.current().Slots.Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
 	for range splitTries {
 		if res := p.proposeAlone(ctx, hold); res.Err != nil {
 			return began, res.Err

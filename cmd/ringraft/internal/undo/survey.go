@@ -64,11 +64,11 @@ func (s *survey) run(ctx context.Context, placed placement.Map) error {
 func (s *survey) scan(ctx context.Context, part Scope, placed placement.Map, first, last uint16) error {
 	o := op.Scan{Prefix: part.scanPrefix(), Cursor: op.ScanCursor(first, nil), Limit: op.MaxKeys, Summaries: true}
 	for {
-		o.Last = min(last, placed.Run(o.Slot(0)))
+		o.Last = min(last, placed.Slots.Run(o.Slot(0)))
 		res, err := ask(ctx, s.client, o)
 		if err != nil {
 			newer, mapErr := s.client.Map(ctx)
-			if mapErr != nil || newer.Run(o.Slot(0)) >= o.Last {
+			if mapErr != nil || newer.Slots.Run(o.Slot(0)) >= o.Last {
 				return err
 			}
 			placed = newer // a split has divided the slots

@@ -117,7 +117,7 @@ func (v *View) Role() replication.Role {
 	if master := v.self.master; master != nil {
 		return replication.ReplicaOf(v.self.Node, master.instance(), !master.down)
 	}
-	if v.Map.IsWitness(v.self.Node) && len(v.self.groups) == 0 {
+	if v.Map.Nodes.IsWitness(v.self.Node) && len(v.self.groups) == 0 {
 		master := v.shares[0].nodes[0]
 		return replication.WitnessOf(v.self.Node, master.instance(), !master.down)
 	}

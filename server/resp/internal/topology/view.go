@@ -101,7 +101,7 @@ func (v *View) newOwner(id uint64) *owner {
 			o.holders = append(o.holders, holder)
 		}
 	}
-	if v.Map.IsWitness(leader.Node) { // it is handing over
+	if v.Map.Nodes.IsWitness(leader.Node) { // it is handing over
 		o.master = nil
 	}
 	o.standIn = o.master == nil || !o.led
