@@ -110,7 +110,7 @@ func runBitOp(t *Tx, q Request, r *wire.Reply) error {
 	}
 	texts, size := make([]collection.Parts, len(sources)), 0
 	for i, key := range sources {
-		text, isString := t.Parts(key)
+		text, isString := t.Strings().Parts(key)
 		if !isString {
 			return wire.ErrorOf(op.ErrWrongType)
 		}

@@ -35,7 +35,7 @@ func dumpCommands() []Spec {
 }
 
 func runDump(t *Tx, q Request, r *wire.Reply) error {
-	text, isLong := t.LongString(q.Args[0])
+	text, isLong := t.Strings().Long(q.Args[0])
 	if isLong {
 		payload := rdb.NewStringPayload(text.Len(), text.Read)
 		r.BulkOf(payload.Len(), payload.Read)

@@ -14,7 +14,7 @@ import (
 
 // hasValue loads the string at key only if it has the length of value.
 func (t *Tx) hasValue(key, value []byte) bool {
-	if t.Length(key) != len(value) {
+	if t.Strings().Length(key) != len(value) {
 		return false
 	}
 	rec, _ := t.Lookup(key)

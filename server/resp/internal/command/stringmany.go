@@ -15,7 +15,7 @@ func runMGet(t *Tx, q Request, r *wire.Reply) error {
 	size := 0
 	for _, key := range q.Args {
 		t.Trim()
-		if length := t.Length(key); !wire.IsLong(length) {
+		if length := t.Strings().Length(key); !wire.IsLong(length) {
 			size += length
 		}
 	}

@@ -185,7 +185,7 @@ func (t *Tx) put(key []byte, rec op.Record, event string) error {
 		t.delete(key)
 		return nil
 	}
-	if err := t.Put(key, rec); err != nil {
+	if err := t.Strings().Put(key, rec); err != nil {
 		return wire.LimitError(wire.ErrorOf(err))
 	}
 	if event != "" {

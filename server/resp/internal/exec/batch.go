@@ -153,7 +153,7 @@ func (b *batch) attempt(try int) (settled bool) {
 		b.leave(1, alone, nil)
 		return true
 	case res.Unmet, res.Err == errChanged, res.Err.Is(op.ErrLocked):
-		used := t.footprint()
+		used := t.proposal.footprint()
 		b.lost, b.contended, b.used = errContention(), time.Now(), used.keys
 		if r.id != 0 { // the due time is part of the ticket
 			b.learnTiming(t, used, time.Since(begun))

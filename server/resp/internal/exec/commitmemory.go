@@ -27,15 +27,16 @@ func (m *Memory) prepay(length int) {
 	m.prepaid += paired
 }
 
-// reserveCommit gets the memory for the copies of a transaction. After ErrMemory, the job must wait and run again.
-func (t *Tx) reserveCommit(txn *txnop.Txn, j *Job) *op.Error {
+// reserve gets the memory for the copies of a transaction. After ErrMemory, the job must wait and run again.
+func (p *proposal) reserve(txn *txnop.Txn, j *Job) *op.Error {
+	t := p.tx
 	if t.shared || t.memory.heldBytes() <= smallCommit {
 		return nil
 	}
-	source := t.sourceBytes()
-	needed, shortage := t.memory.awaitCommit(txn, func() { t.forgetRun(txn) })
+	source := t.trimmer.sourceBytes()
+	needed, shortage := t.memory.awaitCommit(txn, func() { p.forgetRun(txn) })
 	if shortage != nil {
-		j.Need = t.memory.needOfCommit(needed, t.onlyDeletes(), txn)
+		j.Need = t.memory.needOfCommit(needed, t.locking.onlyDeletes(), txn)
 		j.Memory.SetSource(source)
 		return ErrMemory
 	}
@@ -58,18 +59,19 @@ func (m *Memory) awaitCommit(txn *txnop.Txn, forgetRun func()) (needed int64, sh
 }
 
 // forgetRun drops the entries, so that the copies of the commit can have their memory. Lists and drafts still need them.
-func (t *Tx) forgetRun(txn *txnop.Txn) {
+func (p *proposal) forgetRun(txn *txnop.Txn) {
+	t := p.tx
 	if t.source.lock != nil || slices.ContainsFunc(txn.Then, needsDraft) {
 		return
 	}
-	t.writeSet.forgetEntries(t.commitOverdraft())
-	t.remains = t.footprint()
+	t.writeSet.forgetEntries(p.overdraft())
+	p.remains = p.footprint()
 	for _, e := range t.entries {
 		t.memory.release(entryCost + e.readBytes() - footprintCost)
 	}
 	t.entryTable = &entryTable{byKey: map[string]*entry{}}
 	t.uses.forgetEntries()
-	t.trimmer.forgetLoaded()
+	t.values.forgetLoaded()
 	t.source.ahead = readAhead{}
 }
 

@@ -4,8 +4,9 @@
 // share one. The commit is an txnop.Txn that compares the version of each key that was read. After a conflict, the [Executor] reserves the
 // keys at their leaders, and runs the jobs again. If records keep expiring before the commit, it runs them for a due time (expiry.go).
 //
-// A Tx has the entries of its keys, and leaves each other subject to a part: [Memory], [WriteSet], [Messages], [Uses], [Collections],
-// [Events], [Locking] and [Forwarding].
+// A Tx has the entries of its keys, and leaves each other subject to a part: [Memory], [WriteSet], [Messages], [Uses], [Strings],
+// [Collections], [Events], [Locking] and [Forwarding]. A loader reads the heads of records, values reads the rest, and a proposal makes
+// the commit.
 //
 // A job that deletes very many keys runs again under a lock on their prefixes (lockscope.go, prefixlock.go). Its commit compares that lock
 // in place of the keys. So it only lists the keys that it deletes (listed.go), and forgets those that it reads (trim.go).

@@ -30,7 +30,7 @@ func (v *Events) Notify(key []byte, class byte, name string) {
 	if !v.named {
 		return
 	}
-	if e := t.entryOf(key); t.err == nil {
+	if e := t.loader.entryOf(key); t.err == nil {
 		t.writeSet.save(e)
 		e.events = append(e.events, append([]byte{class}, name...))
 		t.memory.grow(len(name))
@@ -53,8 +53,8 @@ func (v *Events) NotifyRecreation(key []byte) {
 	if !v.named {
 		return
 	}
-	e := v.tx.entryOf(key)
-	v.tx.fetch(e)
+	e := v.tx.loader.entryOf(key)
+	v.tx.loader.fetch(e)
 	if e.present {
 		v.notifyNew(e)
 	}
@@ -63,7 +63,7 @@ func (v *Events) NotifyRecreation(key []byte) {
 // Overwrite removes a key, and lets fill write it again. A key that existed does not count as new.
 func (v *Events) Overwrite(key []byte, fill func() error) error {
 	existed := v.tx.Remove(key)
-	e := v.tx.entryOf(key)
+	e := v.tx.loader.entryOf(key)
 	events := e.events
 	err := fill()
 	if existed {

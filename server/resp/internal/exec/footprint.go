@@ -12,12 +12,12 @@ type footprint struct {
 	skew      int64   // see timing
 }
 
-func (t *Tx) footprint() *footprint {
-	if t.remains != nil {
-		return t.remains
+func (p *proposal) footprint() *footprint {
+	if p.remains != nil {
+		return p.remains
 	}
-	f := footprint{keys: make([][]byte, len(t.entries)), skew: t.readSet().largestSkew()}
-	for i, e := range t.entries {
+	f := footprint{keys: make([][]byte, len(p.tx.entries)), skew: p.readSet().largestSkew()}
+	for i, e := range p.tx.entries {
 		f.keys[i] = e.key
 		if e.stored.Deadline != 0 {
 			f.deadlines = append(f.deadlines, e.stored.Deadline+e.shift)

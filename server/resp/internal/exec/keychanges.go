@@ -19,7 +19,7 @@ func (t *Tx) KeyChanges() (created, removed [][]byte) {
 		if !e.written || op.KindOf(e.key) != op.ValueKind {
 			continue
 		}
-		t.fetchOverwritten(e)
+		t.loader.fetchOverwritten(e)
 		existed := e.stored.Version != 0
 		switch {
 		case e.present && !existed:
@@ -32,10 +32,10 @@ func (t *Tx) KeyChanges() (created, removed [][]byte) {
 }
 
 // fetchOverwritten leaves a written entry as if it had been read before its write.
-func (t *Tx) fetchOverwritten(e *entry) {
+func (l *loader) fetchOverwritten(e *entry) {
 	written := e.draft
 	e.written = false
-	t.fetch(e)
+	l.fetch(e)
 	e.draft = written
 }
 

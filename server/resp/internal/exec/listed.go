@@ -60,7 +60,7 @@ func (k *Locking) listEnd() int { return k.listed.end() }
 
 // showListed makes the entry of a listed key deleted. No savepoint takes that back, unless it takes back the listing.
 func (k *Locking) showListed(e *entry) {
-	k.tx.fetch(e)
+	k.tx.loader.fetch(e)
 	e.assembled.bytes = nil
 	e.draft = draft{written: true, valued: true}
 	if k.tx.events.Named() {

@@ -15,12 +15,12 @@ import (
 const maxAllowance = 4 * op.MaxStagedBytes
 
 // longClaim describes a commit whose quotas must be checked before any replica evicts for its parts. For other commits it is empty.
-func (t *Tx) longClaim() (c claim.Claim) {
-	if t.shared || !t.writesLong() || t.commitOverdraft() == op.FullOverdraft {
+func (p *proposal) longClaim() (c claim.Claim) {
+	if p.tx.shared || !p.writesLong() || p.overdraft() == op.FullOverdraft {
 		return c
 	}
-	c.Overdraft = t.commitOverdraft() == op.SmallOverdraft
-	for _, e := range t.entries {
+	c.Overdraft = p.overdraft() == op.SmallOverdraft
+	for _, e := range p.tx.entries {
 		if e.written {
 			c.Add(e.key, e.growth())
 		}
@@ -28,8 +28,8 @@ func (t *Tx) longClaim() (c claim.Claim) {
 	return c
 }
 
-func (t *Tx) writesLong() bool {
-	return t.memory.changesLong() || slices.ContainsFunc(t.entries, func(e *entry) bool { return e.written && e.isLongString() })
+func (p *proposal) writesLong() bool {
+	return p.tx.memory.changesLong() || slices.ContainsFunc(p.tx.entries, func(e *entry) bool { return e.written && e.isLongString() })
 }
 
 // growth returns by how much the commit lets the key grow at least.
@@ -70,11 +70,11 @@ func (e *entry) collectionGrowth() claim.Write {
 }
 
 // sourceBytes returns about how much memory the records take that the transaction has read.
-func (t *Tx) sourceBytes() (bytes int) {
-	if t.trimmer.hasForgottenPages() {
+func (m *trimmer) sourceBytes() (bytes int) {
+	if m.forgotPages {
 		bytes = 2 * keptPageBytes // enough to count as long
 	}
-	for _, e := range t.entries {
+	for _, e := range m.tx.entries {
 		if e.root.Tree {
 			bytes += e.root.Length()
 			continue
@@ -90,7 +90,8 @@ func (t *Tx) sourceBytes() (bytes int) {
 func (e *entry) isLongString() bool { return !e.Tree && e.tx.memory.isLong(e.length()) }
 
 // longRecord reads a record or page in parts, because it fits into no message.
-func (t *Tx) longRecord(key []byte) (found, *op.Error) {
+func (v *values) longRecord(key []byte) (found, *op.Error) {
+	t := v.tx
 	var whole found
 	for {
 		res := t.source.ask(t.ctx, op.InspectPart{Key: key, From: int64(len(whole.Value))})
@@ -122,8 +123,9 @@ func (t *Tx) longRecord(key []byte) (found, *op.Error) {
 }
 
 // longPage is source.page for a page that fits into no message.
-func (t *Tx) longPage(e *entry, number uint64) ([]byte, *op.Error) {
-	page, err := t.longRecord(t.SlotHash().PageKey(e.key, e.stored, number))
+func (v *values) longPage(e *entry, number uint64) ([]byte, *op.Error) {
+	t := v.tx
+	page, err := v.longRecord(t.SlotHash().PageKey(e.key, e.stored, number))
 	if err != nil {
 		return nil, err
 	}

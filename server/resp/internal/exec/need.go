@@ -41,8 +41,6 @@ func (m *Memory) needOfCommit(bytes int64, onlyDeletes bool, txn *txnop.Txn) Nee
 	return need
 }
 
-func (t *Tx) onlyDeletes() bool { return t.locking.hasDeleted() && t.writeSet.needsNoRoom() }
-
 // HoldBriefly is Hold for what a command reads in order to compute its result. No keys are evicted for that, even if it is long.
 func (m *Memory) HoldBriefly(n int) bool {
 	before := m.writesMuch

@@ -64,8 +64,8 @@ func (f *Forwarding) storedReceipts() []op.Set { return f.receipts }
 func (f *Forwarding) isConfined() bool         { return f.confinedTo != 0 }
 
 func (f *Forwarding) loadReceipt(key []byte) storedReceipt {
-	e := f.tx.loadWith(key, cheapValue)
-	f.tx.loadValue(e)
+	e := f.tx.loader.loadWith(key, cheapValue)
+	f.tx.values.load(e)
 	stored := storedReceipt{now: f.tx.Now() + e.shift, deadline: shifted(e.Deadline, e.shift)}
 	if len(e.Value) >= sequenceBytes {
 		stored.sequence = binary.BigEndian.Uint64(e.Value)

@@ -24,9 +24,6 @@ type trimmer struct {
 	forgotPages  bool
 	atEntries    int // under a prefix lock, it forgets keys at so many entries
 	atHeld       int // or at so many held bytes
-
-	loaded      []*entry // whose values may be forgotten, the newest last
-	loadedBytes int
 }
 
 // Trim frees memory. It may be called between two commands, or between the keys or parts of one.
@@ -34,7 +31,7 @@ func (t *Tx) Trim() { t.trimmer.trim() }
 
 func (m *trimmer) trim() {
 	t := m.tx
-	m.forgetValues()
+	t.values.trim()
 	if m.newPageBytes > keptRemotePageBytes || m.newPageBytes > keptPageBytes && len(t.source.missed) == 0 {
 		m.newPageBytes = 0
 		m.forgotPages = true
@@ -47,12 +44,7 @@ func (m *trimmer) trim() {
 	}
 }
 
-func (m *trimmer) notePage(page []byte)    { m.newPageBytes += len(page) }
-func (m *trimmer) hasForgottenPages() bool { return m.forgotPages }
-func (m *trimmer) forgetLoaded()           { m.loaded = nil }
-
-// isCrowded reports whether a value that is loaded now may be forgotten before its use.
-func (m *trimmer) isCrowded() bool { return m.loadedBytes > keptValueBytes/2 }
+func (m *trimmer) notePage(page []byte) { m.newPageBytes += len(page) }
 
 // TrimPages frees the pages that were read of the collection at key, if they are many. It is for a command that passes over them once.
 func (c *Collections) TrimPages(key []byte) {
@@ -79,10 +71,10 @@ func (e *entry) forgetPages() {
 func (m *trimmer) forgetKeys() {
 	t := m.tx
 	m.forgetEntries(func(e *entry) bool { return !e.present })
-	if t.keys > op.MaxTxnKeys || t.memory.isHalfFull() {
+	if t.loader.keyCount() > op.MaxTxnKeys || t.memory.isHalfFull() {
 		m.forgetEntries(func(e *entry) bool { return !e.Tree || !e.HasPages() })
 	}
-	if t.keys > op.MaxTxnKeys {
+	if t.loader.keyCount() > op.MaxTxnKeys {
 		t.fail(errTooManyKeys())
 	}
 	m.atEntries = len(t.entries) + max(trimKeys, len(t.entries)/8)
@@ -97,8 +89,7 @@ func (m *trimmer) forgetEntries(unneeded func(*entry) bool) {
 		}
 		e.forgetPages()
 		t.memory.release(entryCost + len(e.key) + int(e.copiedBytes))
-		t.keys--
-		t.recycle(e)
+		t.loader.forget(e)
 		return true
 	})
 }

@@ -21,10 +21,10 @@ func (s *source) stamp(key []byte) uint64 {
 
 // validateLocally reports whether the jobs may be answered without a commit.
 func (b *batch) validateLocally(t *Tx, jobs []*Job) bool {
-	if !t.onlyRead() || t.source.lock != nil {
+	if !t.proposal.onlyRead() || t.source.lock != nil {
 		return false
 	}
-	reads := t.readSet()
+	reads := t.proposal.readSet()
 	switch size := reads.size(); {
 	case size == 0:
 		return true
@@ -44,7 +44,8 @@ func (b *batch) validateLocally(t *Tx, jobs []*Job) bool {
 func (j *Job) avoidsLeases() bool { return j.Level == op.Linearizable }
 
 // onlyRead reports whether the commit would have nothing but compares.
-func (t *Tx) onlyRead() bool {
+func (p *proposal) onlyRead() bool {
+	t := p.tx
 	changes := func(e *entry) bool { return e.written || e.events != nil || e.endsLease() }
 	return len(t.writeSet.attachments())+len(t.forwarding.storedReceipts()) == 0 && !slices.ContainsFunc(t.entries, changes)
 }
@@ -55,7 +56,7 @@ type readSet struct {
 	source  *source
 }
 
-func (t *Tx) readSet() readSet { return readSet{t.entries, t.source} }
+func (p *proposal) readSet() readSet { return readSet{p.tx.entries, p.tx.source} }
 
 // watchesAbsentKey reports whether the run relies on [Tx.RequireUnwritten]. The replica here has vouched for that key, so it must be current.
 func (r readSet) watchesAbsentKey() bool {

@@ -64,42 +64,50 @@ func (e *entry) storedLength() int { return max(int(e.omitted), len(e.stored.Val
 
 // ExpectValue is Exists for a command that is going to read the value. That spares a short one its second read.
 func (t *Tx) ExpectValue(key []byte) (exists bool) {
-	if t.trimmer.isCrowded() {
+	if t.values.isCrowded() {
 		return t.Exists(key)
 	}
-	return t.loadWith(key, cheapValue).present
+	return t.loader.loadWith(key, cheapValue).present
 }
 
 // Length returns the length of the string at key in bytes, without loading it. It is 0 for other types.
-func (t *Tx) Length(key []byte) int {
-	t.checkRead(key)
-	e := t.load(key)
+func (s *Strings) Length(key []byte) int {
+	s.tx.checkRead(key)
+	e := s.tx.loader.load(key)
 	if e.Tree {
 		return 0
 	}
 	return e.length()
 }
 
-// loadValue completes the Value of a draft that builds on the stored record.
-func (t *Tx) loadValue(e *entry) {
+// values loads the stored values of a transaction's entries, and forgets them again.
+type values struct {
+	tx          *Tx
+	loaded      []*entry // whose values may be forgotten, the newest last
+	loadedBytes int
+}
+
+// load completes the Value of a draft that builds on the stored record.
+func (v *values) load(e *entry) {
 	if e.valued {
 		return
 	}
-	if e.omitted > 0 && t.err == nil {
-		t.fetchValue(e)
+	if e.omitted > 0 && v.tx.err == nil {
+		v.fetch(e)
 	}
 	if e.omitted == 0 {
 		e.Value = e.stored.Value
 	}
 }
 
-// loadBase is loadValue before a change of a part of the value.
-func (t *Tx) loadBase(e *entry) {
-	t.loadValue(e)
+// loadBase is load before a change of a part of the value.
+func (v *values) loadBase(e *entry) {
+	v.load(e)
 	e.isBase = e.isBase || !e.valued
 }
 
-func (t *Tx) fetchValue(e *entry) {
+func (v *values) fetch(e *entry) {
+	t := v.tx
 	reserved := int(e.omitted)
 	if e.inPlace || t.memory.isLong(reserved) { // longRecord reserves for itself
 		reserved = 0
@@ -107,7 +115,7 @@ func (t *Tx) fetchValue(e *entry) {
 	if !t.memory.Hold(reserved) {
 		return
 	}
-	whole, err := t.readValue(e)
+	whole, err := v.read(e)
 	t.fail(err)
 	if !t.memory.Hold(whole.copied - reserved - int(e.copiedBytes)) {
 		return
@@ -115,11 +123,12 @@ func (t *Tx) fetchValue(e *entry) {
 	e.stored.Value = whole.Value
 	e.copiedBytes = int32(whole.copied)
 	e.omitted = 0
-	t.trimmer.noteValue(e)
+	v.note(e)
 }
 
-// readValue returns the record of an entry, if that still has the version of its head.
-func (t *Tx) readValue(e *entry) (whole found, err *op.Error) {
+// read returns the record of an entry, if that still has the version of its head.
+func (v *values) read(e *entry) (whole found, err *op.Error) {
+	t := v.tx
 	s := t.source
 	version := e.stored.Version
 	local := s.here(t.ctx, wanted{key: e.key, extent: wholeValue, version: version})
@@ -127,7 +136,7 @@ func (t *Tx) readValue(e *entry) (whole found, err *op.Error) {
 	case local && s.found.Version >= version:
 		whole = s.found
 	case t.memory.isLong(int(e.omitted)):
-		whole, err = t.longRecord(e.key)
+		whole, err = v.longRecord(e.key)
 	default: // also if the replica here is behind: the head may have come from the leader
 		res := s.ask(t.ctx, op.Get{Key: e.key, Inspect: true})
 		whole = s.inspected(&res)
@@ -139,36 +148,41 @@ func (t *Tx) readValue(e *entry) (whole found, err *op.Error) {
 	return whole, err
 }
 
-// noteValue lets Trim forget a stored value that is more than a head.
-func (m *trimmer) noteValue(e *entry) {
+// isCrowded reports whether a value that is loaded now may be forgotten before its use.
+func (v *values) isCrowded() bool { return v.loadedBytes > keptValueBytes/2 }
+
+func (v *values) forgetLoaded() { v.loaded = nil }
+
+// note lets Trim forget a stored value that is more than a head.
+func (v *values) note(e *entry) {
 	if len(e.stored.Value) > op.HeadBytes {
-		m.loaded = append(m.loaded, e)
-		m.loadedBytes += len(e.stored.Value)
+		v.loaded = append(v.loaded, e)
+		v.loadedBytes += len(e.stored.Value)
 	}
 }
 
-// forgetValues keeps the newest value, because a loop may be working on it.
-func (m *trimmer) forgetValues() {
-	loaded := m.loaded
+// trim keeps the newest value, because a loop may be working on it.
+func (v *values) trim() {
+	loaded := v.loaded
 	kept := keptValueBytes
-	if len(m.tx.source.missed) > 0 {
+	if len(v.tx.source.missed) > 0 {
 		kept = keptRemoteValueBytes
 	}
-	if m.loadedBytes <= kept || len(loaded) < 2 {
+	if v.loadedBytes <= kept || len(loaded) < 2 {
 		return
 	}
 	newest := loaded[len(loaded)-1]
 	for _, e := range loaded {
 		if e != newest {
-			m.forgetValue(e)
+			v.forget(e)
 		}
 	}
-	m.loaded = append(reuse.Empty(loaded), newest)
-	m.loadedBytes = 0
+	v.loaded = append(reuse.Empty(loaded), newest)
+	v.loadedBytes = 0
 }
 
-// forgetValue also takes an entry that has been recycled since its value was loaded.
-func (m *trimmer) forgetValue(e *entry) {
+// forget also takes an entry that has been recycled since its value was loaded.
+func (v *values) forget(e *entry) {
 	length := len(e.stored.Value)
 	if e.isBase || length <= op.HeadBytes {
 		return
@@ -180,6 +194,6 @@ func (m *trimmer) forgetValue(e *entry) {
 	}
 	e.omitted = int32(length)
 	e.inPlace = e.copiedBytes == 0
-	m.tx.memory.release(int(e.copiedBytes) - len(e.stored.Value))
+	v.tx.memory.release(int(e.copiedBytes) - len(e.stored.Value))
 	e.copiedBytes = int32(len(e.stored.Value))
 }
