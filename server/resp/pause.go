@@ -61,7 +61,7 @@ func (s *Server) changePause(change pause.Change, consequence string) error {
 	if len(unconfirmed) == 0 {
 		return nil
 	}
-	return wire.Error("ERR not confirmed by " + strings.Join(unconfirmed, ", ") + ": down, busy, or older than release 1.2. " + consequence)
+	return wire.Error("ERR not confirmed by " + strings.Join(unconfirmed, ", ") + ": down or busy. " + consequence)
 }
 
 // parsePause reads PAUSE timeout [WRITE|ALL].
