@@ -38,8 +38,8 @@ const (
 	compareTimeout = 300 * time.Millisecond
 )
 
-// DiskConfig is what a [DiskWatch] needs from its node.
-type DiskConfig struct {
+// DiskWatch judges the disk of a node. It needs Run. Any goroutine may ask it.
+type DiskWatch struct {
 	Log          *slog.Logger
 	Writes       func() (count int64, took time.Duration) // since the start
 	Probe        func() error                             // syncs a small write
@@ -47,11 +47,7 @@ type DiskConfig struct {
 	Snapshotting func() bool
 	Neighbours   func(context.Context) []clusterop.NodeStatus // asks the other nodes
 	OnLag        func()                                       // must not block
-}
 
-// DiskWatch judges the disk of a node. Any goroutine may ask it.
-type DiskWatch struct {
-	cfg        DiskConfig
 	lags       atomic.Bool
 	recent     atomic.Pointer[diskSample] // a moving average
 	sharedSlow atomic.Pointer[time.Time]  // when the neighbours were last found to be slow too
@@ -69,11 +65,8 @@ type diskSample struct {
 	took time.Duration
 }
 
-// NewDiskWatch returns a watch that needs Run.
-func NewDiskWatch(cfg DiskConfig) *DiskWatch { return &DiskWatch{cfg: cfg} }
-
 // Slow reports whether the disk needs attention. No other node hands its leadership to this one then.
-func (w *DiskWatch) Slow() bool { return w.lags.Load() || w.cfg.Stalling() }
+func (w *DiskWatch) Slow() bool { return w.lags.Load() || w.Stalling() }
 
 // Yields reports whether this node should hand its leadership over. That is of no use if the other disks are as slow.
 func (w *DiskWatch) Yields() bool {
@@ -153,13 +146,13 @@ func (w *DiskWatch) sample() (took time.Duration, ok bool) {
 		return 0, false
 	}
 	began := time.Now()
-	_ = w.cfg.Probe() // a disk that fails is found by its writes
+	_ = w.Probe() // a disk that fails is found by its writes
 	return time.Since(began), true
 }
 
 // meanWrite returns the mean time of the writes that have ended since the last call.
 func (w *DiskWatch) meanWrite() (mean time.Duration, written bool) {
-	writes, took := w.cfg.Writes()
+	writes, took := w.Writes()
 	if writes == w.writes {
 		return 0, false
 	}
@@ -181,7 +174,7 @@ func (w *DiskWatch) limit() time.Duration {
 	switch {
 	case w.lags.Load():
 		return w.fastAgain
-	case w.cfg.Snapshotting():
+	case w.Snapshotting():
 		return slowDuringSnapshot
 	}
 	return slowSample
@@ -191,7 +184,7 @@ func (w *DiskWatch) noteFast() {
 	w.streak = nil
 	if w.lags.Load() && time.Since(w.lastLag) >= wellFor {
 		w.lags.Store(false)
-		w.cfg.Log.Info("the disk is fast again, and this node may lead")
+		w.Log.Info("the disk is fast again, and this node may lead")
 	}
 }
 
@@ -210,8 +203,8 @@ func (w *DiskWatch) compare(ctx context.Context, own time.Duration) {
 		w.sharedSlow.Store(nil)
 		lagged := w.lags.Swap(true)
 		if !lagged {
-			w.cfg.Log.Info("the disk is far slower than those of other nodes, so they will lead", "reason", "a sync takes "+own.Round(time.Millisecond).String())
-			w.cfg.OnLag()
+			w.Log.Info("the disk is far slower than those of other nodes, so they will lead", "reason", "a sync takes "+own.Round(time.Millisecond).String())
+			w.OnLag()
 		}
 	}
 }
@@ -221,7 +214,7 @@ func (w *DiskWatch) majorityTime(ctx context.Context) (_ time.Duration, known bo
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	var times []time.Duration
-	for _, status := range w.cfg.Neighbours(ctx) {
+	for _, status := range w.Neighbours(ctx) {
 		if status.DiskWrite > 0 {
 			times = append(times, time.Duration(status.DiskWrite)*time.Microsecond)
 		}

@@ -40,7 +40,7 @@ func always(took time.Duration) func(time.Duration) time.Duration { return slowU
 func (d testDisk) watch(t *testing.T) (changes []time.Duration, probes int) {
 	start := time.Now()
 	var writes, total atomic.Int64
-	w := NewDiskWatch(DiskConfig{
+	w := &DiskWatch{
 		Log:    slog.New(slog.DiscardHandler),
 		Writes: func() (int64, time.Duration) { return writes.Load(), time.Duration(total.Load()) },
 		Probe: func() error {
@@ -57,7 +57,7 @@ func (d testDisk) watch(t *testing.T) (changes []time.Duration, probes int) {
 			return statuses
 		},
 		OnLag: func() {},
-	})
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	var writer sync.WaitGroup

@@ -12,8 +12,8 @@ import (
 // requests are then refused at once. Time is counted in checks, so a pause of this node does not count.
 // See docs/decisions/0026-one-diagnosis.md.
 
-// MajorityConfig is what a [MajorityWatch] needs from its node.
-type MajorityConfig struct {
+// MajorityWatch finds lost groups. It sends no messages.
+type MajorityWatch struct {
 	Self        string
 	Map         func() *placement.Map
 	Led         func(group uint64) bool // whether a leader is known
@@ -22,11 +22,7 @@ type MajorityConfig struct {
 	// Patience is how many checks in a row a group may fail. StartPatience is how many pass before any group is lost, because nodes that
 	// start together need time to connect.
 	Patience, StartPatience int
-}
 
-// MajorityWatch finds lost groups. It sends no messages.
-type MajorityWatch struct {
-	cfg  MajorityConfig
 	lost atomic.Pointer[[]uint64] // nil if there are none
 
 	// Check owns these.
@@ -34,23 +30,21 @@ type MajorityWatch struct {
 	failed map[uint64]int // checks in a row, by group
 }
 
-// NewMajorityWatch returns a watch that knows of no lost group.
-func NewMajorityWatch(cfg MajorityConfig) *MajorityWatch {
-	return &MajorityWatch{cfg: cfg, failed: map[uint64]int{}}
-}
-
 // Check looks at all groups. One goroutine calls it periodically.
 func (w *MajorityWatch) Check() {
 	w.checks++
+	if w.failed == nil {
+		w.failed = map[uint64]int{}
+	}
 	var lost []uint64
-	for _, g := range w.cfg.Map().Groups {
+	for _, g := range w.Map().Groups {
 		_, lacks := w.lacksMajority(g)
 		if !lacks {
 			delete(w.failed, g.ID)
 			continue
 		}
 		w.failed[g.ID]++
-		if w.failed[g.ID] > w.cfg.Patience && w.checks > w.cfg.StartPatience {
+		if w.failed[g.ID] > w.Patience && w.checks > w.StartPatience {
 			lost = append(lost, g.ID)
 		}
 	}
@@ -62,15 +56,15 @@ func (w *MajorityWatch) Check() {
 }
 
 func (w *MajorityWatch) lacksMajority(g placement.Group) (silent []string, lacks bool) {
-	if w.cfg.Led(g.ID) {
+	if w.Led(g.ID) {
 		return nil, false
 	}
 	working := 0
 	for _, r := range g.Replicas {
 		switch {
-		case r.Node != w.cfg.Self && !w.cfg.Reachable(r.Node):
+		case r.Node != w.Self && !w.Reachable(r.Node):
 			silent = append(silent, r.Node)
-		case !w.cfg.Quarantined(r.Node, g.ID):
+		case !w.Quarantined(r.Node, g.ID):
 			working++
 		}
 	}
@@ -86,7 +80,7 @@ func (w *MajorityWatch) Refusal(group uint64) *op.Error {
 	if lost == nil || !slices.Contains(*lost, group) {
 		return nil
 	}
-	m := w.cfg.Map()
+	m := w.Map()
 	g, _ := m.Group(group)
 	silent, lacks := w.lacksMajority(g)
 	if !lacks {

@@ -17,13 +17,13 @@ func TestGroupIsLostOnlyAfterAnElection(t *testing.T) {
 	}
 	var now step
 	m := &placement.Map{Epoch: 1, Groups: []placement.Group{{ID: 1, Replicas: []placement.Replica{{Node: "n1"}, {Node: "n2"}, {Node: "n3"}}}}}
-	w := NewMajorityWatch(MajorityConfig{
+	w := &MajorityWatch{
 		Self: "n4", Patience: 3, StartPatience: 10,
 		Map:         func() *placement.Map { return m },
 		Led:         func(uint64) bool { return now.led },
 		Reachable:   func(node string) bool { return !slices.Contains(now.down, node) },
 		Quarantined: func(node string, _ uint64) bool { return slices.Contains(now.quarantined, node) },
-	})
+	}
 	two := []string{"n1", "n2"}
 	for _, now = range []step{
 		{name: "this node has just started", down: two, checks: 10},

@@ -29,17 +29,12 @@ const (
 	shutdownTime = 15 * time.Second
 )
 
-// StopConfig has the dependencies of [NewStopCheck].
-type StopConfig struct {
+// StopCheck decides whether this node may stop. Any client may ask, so other nodes are checked at most once in stopCheckAge.
+type StopCheck struct {
 	Self     string
 	Map      func() *placement.Map
 	Statuses func(ctx context.Context, nodes []string) []clusterop.NodeStatus
 	Log      *slog.Logger
-}
-
-// StopCheck decides whether this node may stop. Any client may ask, so other nodes are checked at most once in stopCheckAge.
-type StopCheck struct {
-	StopConfig
 
 	mu       sync.Mutex // not held while others are asked
 	at       time.Time  // of the last answer
@@ -52,11 +47,6 @@ type StopCheck struct {
 	requested time.Time // the last call of MayStopAsTold
 	opposed   time.Time // the last time that a node was not told to stop
 	granted   time.Time // the last time that a claim has held
-}
-
-// NewStopCheck returns the check of a node that has not been told to stop.
-func NewStopCheck(c StopConfig) *StopCheck {
-	return &StopCheck{StopConfig: c}
 }
 
 // HasClaimed reports whether the node is about to stop.

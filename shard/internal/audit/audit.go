@@ -5,13 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/group"
@@ -67,16 +64,8 @@ var errStatesDiffer = errors.New("the replicas' states differ, so the last snaps
 
 // Auditor compares the digests of one replica with those of the others. It implements consensus.Audit.
 type Auditor struct {
-	id         uint64 // of the group
-	self       string
-	ctx        context.Context // ends with the replica
-	log        *slog.Logger
-	fsm        *raftfsm.FSM
-	peers      *peercall.Client
-	background *tasks.Group
-	placed     func() placement.Group
-	quarantine func(reason string)
-	replay     func() // opens the replica again
+	group   *group.Group
+	pending *Replays // of the node
 
 	replica  atomic.Pointer[consensus.Replica] // set once it is open
 	agreed   atomic.Uint64                     // the last index at which all warm replicas had the same digest
@@ -89,14 +78,7 @@ type Auditor struct {
 
 // New returns the auditor of a replica that has not started yet. All auditors of a node share pending.
 func New(g *group.Group, pending *Replays) *Auditor {
-	au := &Auditor{
-		id: g.ID, self: g.Self, ctx: g.Context, log: g.Log, fsm: g.FSM, peers: g.Peers, background: &g.Background,
-		placed: g.Placement, quarantine: g.Quarantine,
-		replay: func() {
-			pending.begin(g.ID)
-			g.Reopen()
-		},
-	}
+	au := &Auditor{group: g, pending: pending}
 	au.replayed.Store(pending.end(g.ID))
 	return au
 }
@@ -109,12 +91,12 @@ func (au *Auditor) Agreed() uint64 { return au.agreed.Load() }
 
 // Approve compares digests at once if the group has cold replicas. See tiebreak.go.
 func (au *Auditor) Approve(ctx context.Context, index uint64) error {
-	digest, known := au.fsm.DigestAt(index)
-	placed := au.placed()
+	digest, known := au.group.FSM.DigestAt(index)
+	placed := au.group.Placement()
 	if len(placed.Cold) == 0 || au.replica.Load() == nil {
 		return nil
 	}
-	isAway := func(node string) bool { return node != au.self && !au.peers.Reachable(node) }
+	isAway := func(node string) bool { return node != au.group.Self && !au.group.Peers.Reachable(node) }
 	asking, cancel := context.WithTimeout(ctx, approveTimeout)
 	defer cancel()
 	for try := 0; known; try++ {
@@ -130,7 +112,7 @@ func (au *Auditor) Approve(ctx context.Context, index uint64) error {
 			break
 		}
 	}
-	if err := cmp.Or(ctx.Err(), au.ctx.Err()); err != nil { // the replica may be closing for a replay, which must not load this state
+	if err := cmp.Or(ctx.Err(), au.group.Context.Err()); err != nil { // the replica may be closing for a replay, which must not load this state
 		return err
 	}
 	au.unagreed.Store(index)
@@ -153,9 +135,9 @@ func (au *Auditor) Check() {
 	if au.replica.Load().Cold() {
 		return
 	}
-	au.background.StartUnlessRunning(&au.running, func() {
+	au.group.Background.StartUnlessRunning(&au.running, func() {
 		mark := au.lastMark
-		au.lastMark = au.fsm.Mark()
+		au.lastMark = au.group.FSM.Mark()
 		if mark.Index != 0 && mark.Index > au.agreed.Load() {
 			au.compare(mark)
 		}
@@ -163,7 +145,7 @@ func (au *Auditor) Check() {
 }
 
 func (au *Auditor) compare(mark raftfsm.Mark) {
-	others, all := au.ask(au.ctx, mark.Index)
+	others, all := au.ask(au.group.Context, mark.Index)
 	if differ(mark.Digest, others) {
 		au.reportDifference(mark.Index, mark.Digest, others)
 	} else if all {
@@ -185,12 +167,12 @@ func differ(mine uint64, others []peerDigest) bool {
 func (au *Auditor) ask(ctx context.Context, index uint64) (others []peerDigest, all bool) {
 	leader := au.replica.Load().Leader()
 	all = true
-	for _, node := range au.placed().Warm() {
-		if node == au.self {
+	for _, node := range au.group.Placement().Warm() {
+		if node == au.group.Self {
 			continue
 		}
 		var a Answer
-		err := au.peers.Ask(ctx, node, peercall.Digest, Question{au.id, index}, &a)
+		err := au.group.Peers.Ask(ctx, node, peercall.Digest, Question{au.group.ID, index}, &a)
 		if err != nil || !a.Known {
 			all = false
 			continue
@@ -205,14 +187,14 @@ func (au *Auditor) reportDifference(index, mine uint64, opinions []peerDigest) {
 	for _, o := range opinions {
 		others = append(others, ballot{o.Digest, o.leads})
 	}
-	au.log.Error("replicas differ; keep all nodes running, so that the wrong one can be found", "index", index, "digest", fmt.Sprintf("%016x", mine), "others", fmt.Sprintf("%+v", others))
+	au.group.Log.Error("replicas differ; keep all nodes running, so that the wrong one can be found", "index", index, "digest", fmt.Sprintf("%016x", mine), "others", fmt.Sprintf("%+v", others))
 	reason := fmt.Sprintf("its state differs from the other replicas' at index %d", index)
 	leads := au.replica.Load().Leads()
-	placed := au.placed()
-	if len(placed.Cold) > 0 && len(others) == 1 && slices.Contains(placed.Warm(), au.self) {
+	placed := au.group.Placement()
+	if len(placed.Cold) > 0 && len(others) == 1 && slices.Contains(placed.Warm(), au.group.Self) {
 		au.breakTie(leads, opinions[0], reason)
 	} else if outvoted(mine, leads, others) {
-		au.quarantine(reason)
+		au.group.Quarantine(reason)
 	}
 }
 
@@ -220,15 +202,16 @@ func (au *Auditor) breakTie(leads bool, other peerDigest, reason string) {
 	mine := party{leads: leads, replayed: au.replayed.Load(), doubtful: au.isDoubtful()}
 	switch nextTieStep(mine, party{leads: other.leads, replayed: other.Replayed, doubtful: other.Doubtful}) {
 	case tieReplay:
-		au.log.Warn("two states differ, so this replica builds its state again from the disk")
-		au.replay()
+		au.group.Log.Warn("two states differ, so this replica builds its state again from the disk")
+		au.pending.begin(au.group.ID)
+		au.group.Reopen()
 	case tieQuarantine:
-		au.quarantine(reason)
+		au.group.Quarantine(reason)
 	}
 }
 
 // DigestAt answers the question of another replica.
 func (au *Auditor) DigestAt(index uint64) Answer {
-	digest, known := au.fsm.DigestAt(index)
+	digest, known := au.group.FSM.DigestAt(index)
 	return Answer{Known: known, Digest: digest, Replayed: au.replayed.Load(), Doubtful: au.isDoubtful()}
 }

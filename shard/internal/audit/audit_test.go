@@ -8,13 +8,15 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
+	"github.com/ringraft/ringraft/shard/internal/group"
 )
 
 func TestAClosingReplicaWritesNoUncomparedSnapshot(t *testing.T) {
 	t.Parallel()
 	ctx, closeReplica := context.WithCancel(t.Context())
 	defer closeReplica()
-	au := &Auditor{ctx: ctx, fsm: raftfsm.New(raftfsm.Config{}), placed: func() placement.Group { return placement.Group{Cold: []string{"n3"}} }}
+	m := &placement.Map{Groups: []placement.Group{{ID: 1, Cold: []string{"n3"}}}}
+	au := New(&group.Group{ID: 1, Map: func() *placement.Map { return m }, Context: ctx, FSM: raftfsm.New(raftfsm.Config{})}, new(Replays))
 	au.Start(new(consensus.Replica))
 	if err := au.Approve(ctx, 7); err != nil || !au.isDoubtful() {
 		t.Errorf("while it runs: err = %v, doubtful = %v; want a doubtful snapshot", err, au.isDoubtful())

@@ -39,9 +39,9 @@ var errPauseOver = fmt.Errorf("writes cannot wait for more than %v", pauseLimit)
 
 // pauseWrites makes new writes wait, for pauseLimit at most. It returns when the earlier ones are applied.
 func (s *Source) pauseWrites(ctx context.Context, backup string) error {
-	p := &pause{backup: backup, term: s.group.Raft.Term()}
+	p := &pause{backup: backup, term: s.Group.Raft.Term()}
 	end := time.Now().Add(pauseLimit)
-	if !s.group.Raft.Leads() {
+	if !s.Group.Raft.Leads() {
 		return consensus.ErrNotLeader
 	}
 	locked := s.holding.TryLock()
@@ -50,7 +50,7 @@ func (s *Source) pauseWrites(ctx context.Context, backup string) error {
 	}
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
-	err := s.group.Batcher.Hold(ctx)
+	err := s.Group.Batcher.Hold(ctx)
 	p.mu.Lock()
 	p.timer = time.AfterFunc(time.Until(end), func() { s.resume(p) })
 	p.mu.Unlock()
@@ -72,7 +72,7 @@ func (s *Source) resume(p *pause) {
 	if !p.over {
 		p.over = true
 		p.timer.Stop()
-		s.group.Batcher.Release()
+		s.Group.Batcher.Release()
 		s.holding.Unlock()
 	}
 }
@@ -98,8 +98,8 @@ func (s *Source) endPause(ctx context.Context, backup string, committed []txnop.
 		return err
 	}
 	// A deposed leader would not have stopped the group's writes.
-	_, err = s.group.Raft.AwaitReadIndex(ctx)
-	if err == nil && s.group.Raft.Term() != p.term {
+	_, err = s.Group.Raft.AwaitReadIndex(ctx)
+	if err == nil && s.Group.Raft.Term() != p.term {
 		return consensus.ErrLeadershipLost
 	}
 	return err
@@ -108,12 +108,12 @@ func (s *Source) endPause(ctx context.Context, backup string, committed []txnop.
 func (s *Source) captureDuring(ctx context.Context, p *pause, committed []txnop.Finish, capture func() error) error {
 	var entry op.EntryBuilder
 	for _, finish := range committed {
-		if s.group.FSM.Txns().Prepared(finish.Attempt) {
+		if s.Group.FSM.Txns().Prepared(finish.Attempt) {
 			entry.Add(group.Encode(finish))
 		}
 	}
 	if entry.Len() > 0 {
-		if err := s.group.Raft.Do(ctx, entry.Build(s.group.LogTime(), nil)).Err; err != nil {
+		if err := s.Group.Raft.Do(ctx, entry.Build(s.Group.LogTime(), nil)).Err; err != nil {
 			return err
 		}
 	}

@@ -16,16 +16,11 @@ import (
 
 // Source takes the steps of a backup at one replica. Any goroutine may use it.
 type Source struct {
-	group  *group.Group
-	copies *copies.Store
+	Group  *group.Group
+	Copies *copies.Store
 
 	holding sync.Mutex            // held while the batcher holds writes back: during a pause or a handover
 	paused  atomic.Pointer[pause] // the last pause, which may be over, or nil
-}
-
-// NewSource returns the source of a replica.
-func NewSource(g *group.Group, store *copies.Store) *Source {
-	return &Source{group: g, copies: store}
 }
 
 // HandleStep takes one step for the coordinator of a backup.
@@ -37,14 +32,14 @@ func (co *Coordinator) HandleStep(ctx context.Context, c Call) (a Answer) {
 			s.resume(s.pauseOf(c.Name))
 		}
 		err = co.Copies.Discard(c.Name)
-	case s == nil || !s.group.Raft.Leads():
+	case s == nil || !s.Group.Raft.Leads():
 		a.Follows = true
 	case c.Step == backupProbe:
 		err = s.probeBackup(ctx, c)
 	case c.Step == backupPause:
 		err = s.pauseWrites(ctx, c.Name)
 		if err == nil {
-			a.Committed = s.group.FSM.Txns().Committed()
+			a.Committed = s.Group.FSM.Txns().Committed()
 		}
 	case c.Step == backupCapture:
 		err = s.copyPaused(ctx, c)
@@ -66,15 +61,15 @@ func (co *Coordinator) HandleStep(ctx context.Context, c Call) (a Answer) {
 
 // probeBackup returns why the later steps would fail, as far as that can be foreseen.
 func (s *Source) probeBackup(ctx context.Context, c Call) error {
-	if err := cmp.Or(s.group.Full(), s.checkSlots(c.Epoch)); err != nil {
+	if err := cmp.Or(s.Group.Full(), s.checkSlots(c.Epoch)); err != nil {
 		return err
 	}
-	state, err := s.group.FSM.Snapshots().Capture()
+	state, err := s.Group.FSM.Snapshots().Capture()
 	if err != nil {
 		return err
 	}
 	state.Release()
-	_, err = s.group.Raft.AwaitReadIndex(ctx)
+	_, err = s.Group.Raft.AwaitReadIndex(ctx)
 	return err
 }
 
@@ -82,12 +77,12 @@ func (s *Source) probeBackup(ctx context.Context, c Call) error {
 func (s *Source) copyPaused(ctx context.Context, c Call) error {
 	var state consensus.Captured
 	err := s.endPause(ctx, c.Name, c.Committed, func() (err error) {
-		state, err = s.group.FSM.Snapshots().Capture()
+		state, err = s.Group.FSM.Snapshots().Capture()
 		return err
 	})
 	err = cmp.Or(err, s.checkSlots(c.Epoch))
 	if err == nil {
-		return s.copies.Write(c.Name, state)
+		return s.Copies.Write(c.Name, state)
 	}
 	if state != nil {
 		state.Release()
@@ -97,9 +92,9 @@ func (s *Source) copyPaused(ctx context.Context, c Call) error {
 
 // markLatest marks a state that has all acknowledged writes.
 func (s *Source) markLatest(ctx context.Context, c Call) (source.Mark, error) {
-	index, err := s.group.Raft.AwaitReadIndex(ctx)
+	index, err := s.Group.Raft.AwaitReadIndex(ctx)
 	if err == nil {
-		err = s.group.FSM.Wait(ctx, index)
+		err = s.Group.FSM.Wait(ctx, index)
 	}
 	if err != nil {
 		return source.Mark{}, err
@@ -110,15 +105,15 @@ func (s *Source) markLatest(ctx context.Context, c Call) (source.Mark, error) {
 // mark checks the slots before and after, since a pause does not stop the entries of splits and restores.
 func (s *Source) mark(c Call) (source.Mark, error) {
 	before := s.checkSlots(c.Epoch)
-	at := s.group.FSM.Mark()
-	logTime, _ := s.group.FSM.Clock()
-	mark := source.Mark{Group: s.group.ID, Index: at.Index, Digest: at.Digest, Time: logTime, Keys: s.group.Stats().Keys}
+	at := s.Group.FSM.Mark()
+	logTime, _ := s.Group.FSM.Clock()
+	mark := source.Mark{Group: s.Group.ID, Index: at.Index, Digest: at.Digest, Time: logTime, Keys: s.Group.Stats().Keys}
 	return mark, cmp.Or(before, s.checkSlots(c.Epoch))
 }
 
 // checkSlots returns an error if slots may have left that a backup by the map of an epoch expects here.
 func (s *Source) checkSlots(epoch uint64) error {
-	if line := s.group.FSM.Lineage(); line.Open || line.Split > epoch {
+	if line := s.Group.FSM.Lineage(); line.Open || line.Split > epoch {
 		return errors.New("it is being split or restored")
 	}
 	return nil

@@ -22,7 +22,7 @@ func (c *Compressor) Maintain() {
 		c.node.decoders.Serve(d.Dictionary)
 	}
 	now := time.Now()
-	proposes := (p.IsOn() || len(stored) > 0) && c.mayPropose()
+	proposes := (p.IsOn() || len(stored) > 0) && c.group.TakesOptionalWrites()
 	c.mu.Lock()
 	c.now = now
 	c.followLocked(p, stored)
@@ -31,11 +31,6 @@ func (c *Compressor) Maintain() {
 	if proposes {
 		c.retirer.retire(c.group, p, stored, now)
 	}
-}
-
-func (c *Compressor) mayPropose() bool {
-	g := c.group
-	return g.Raft.Leads() && g.Full() == nil && g.FSM.Lineage().Follows == 0 && !g.FSM.Snapshots().Unloaded() && g.TimeSource.Settled()
 }
 
 // followLocked gives each scope its current dictionary. Followers do that too, so the first write of a new leader has one.

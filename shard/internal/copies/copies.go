@@ -37,8 +37,8 @@ type Files interface {
 	DropCopy(name string) error
 }
 
-// Config has the dependencies of [New].
-type Config struct {
+// Store writes and deletes the copies on this node, and reads those on any node.
+type Store struct {
 	Self       string
 	Context    context.Context // ends with the node
 	Log        *slog.Logger
@@ -47,18 +47,8 @@ type Config struct {
 	Background *tasks.Group
 	Map        func() *placement.Map
 	Host       *consensus.Host
-}
-
-// Store writes and deletes the copies on this node, and reads those on any node.
-type Store struct {
-	Config
 
 	writing sync.Map // by name: the context.CancelFunc of each copy that is being written
-}
-
-// New returns the copies of a node.
-func New(c Config) *Store {
-	return &Store{Config: c}
 }
 
 // Write writes a state to disk in the background.

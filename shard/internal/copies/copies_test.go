@@ -18,7 +18,7 @@ func TestReadersOfACopyWaitForMore(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		copies := New(Config{Self: "n1", Files: store})
+		copies := &Store{Self: "n1", Files: store}
 		c, err := store.CreateCopy("backup")
 		if err != nil {
 			t.Fatal(err)

@@ -21,26 +21,16 @@ const (
 	slowTimeout = 2 * time.Second
 )
 
-// HandoverConfig has the dependencies of [NewHandover].
-type HandoverConfig struct {
+// Handover gives the leadership of one group to another replica. Any goroutine may use it.
+type Handover struct {
 	Group   *group.Group
 	Master  *metagroup.Master
 	Slow    func() bool // whether the disk is slow
 	Leaving func() bool // whether the node should not lead any more
 	// LockWrites takes the sole right to hold back the group's writes. It fails during another handover.
 	LockWrites func() (unlock func(), locked bool)
-}
-
-// Handover gives the leadership of one group to another replica. Any goroutine may use it.
-type Handover struct {
-	HandoverConfig
 
 	balancing atomic.Bool // a check for a better leader is running
-}
-
-// NewHandover returns the handover of a replica.
-func NewHandover(c HandoverConfig) *Handover {
-	return &Handover{HandoverConfig: c}
 }
 
 // Leads reports whether the replica has a leadership to hand over.

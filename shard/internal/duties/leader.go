@@ -9,35 +9,37 @@ import (
 	"github.com/ringraft/ringraft/internal/op/groupop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/group"
+	"github.com/ringraft/ringraft/shard/internal/txn"
 )
 
 // Leader is the periodic work of one replica. Each kind of proposal is in flight at most once.
 type Leader struct {
 	group      *group.Group
-	resolver   *resolver
+	do         txn.Do
 	clockWatch clockWatch
 	warned     evictionWarning // only the node's maintenance uses it
 
 	sweeping    atomic.Bool // an groupop.Sweep has no outcome yet
 	requeuing   atomic.Bool // an op.Requeue has no outcome yet
 	configuring atomic.Bool // an groupop.Configure has no outcome yet
+	resolving   atomic.Bool // abandoned transactions are being finished
 }
 
 // NewLeader returns the duties of a replica.
-func NewLeader(g *group.Group, r *resolver) *Leader {
-	return &Leader{group: g, resolver: r, clockWatch: clockWatch{group: g}}
+func NewLeader(g *group.Group, do txn.Do) *Leader {
+	return &Leader{group: g, do: do, clockWatch: clockWatch{group: g}}
 }
 
 // Maintain runs at every tick. It does nothing at a follower.
 func (d *Leader) Maintain() {
-	if !d.group.Raft.Leads() || d.group.FSM.Lineage().Follows != 0 || !d.group.TimeSource.Settled() {
+	if !d.group.LeadsWithTime() {
 		d.clockWatch.aheadSince = time.Time{}
 		return
 	}
 	d.endSplit()
 	d.sweep()
 	d.Configure()
-	d.resolver.Resolve()
+	d.Resolve()
 	d.requeue()
 	d.clockWatch.adjustClock()
 }

@@ -17,10 +17,10 @@ func TestIncarnationsAreToldToMembersOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	ms := NewMembership(MembershipConfig{
+	ms := &Membership{
 		Store: store, Flags: Flags{Node: "n1", Peer: "n1:2", Init: map[string]string{"n1": "n1:2", "n2": "n2:2"}},
 		Map: func() *placement.Map { return new(placement.Map) },
-	})
+	}
 	own := store.Identity().Incarnation
 	expect := func(from peercall.Sender, told bool, refusal string) {
 		t.Helper()

@@ -27,7 +27,7 @@ type Maintenance struct {
 
 // NewMaintenance returns the maintenance of a manager's replicas, and of the meta group.
 func NewMaintenance(mg *Manager) *Maintenance {
-	return &Maintenance{manager: mg, splitRoom: split.NewMemory(split.MemoryConfig{Self: mg.Self, Replicas: mg.Table.splitParts, Map: mg.Map})}
+	return &Maintenance{manager: mg, splitRoom: &split.Memory{Self: mg.Self, Replicas: mg.Table.splitParts, Map: mg.Map}}
 }
 
 // BalanceSoon lets the leaders here look for better ones at the next tick.

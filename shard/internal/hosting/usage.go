@@ -58,7 +58,7 @@ func (mg *Manager) WatchUsage() {
 		}
 		m := mg.Map()
 		for _, r := range mg.Table.All() {
-			if !r.Group.Raft.Leads() || r.Group.FSM.Lineage().Follows != 0 || !mg.TimeSource.Settled() {
+			if !r.Group.LeadsWithTime() {
 				continue
 			}
 			if m.Epoch != configured {

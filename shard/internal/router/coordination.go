@@ -11,7 +11,7 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/forward"
 	"github.com/ringraft/ringraft/shard/internal/group"
 	"github.com/ringraft/ringraft/shard/internal/hosting"
-	"github.com/ringraft/ringraft/shard/internal/reads"
+	"github.com/ringraft/ringraft/shard/internal/routing"
 	"github.com/ringraft/ringraft/shard/internal/txn"
 	"github.com/ringraft/ringraft/shard/internal/writes"
 )
@@ -39,25 +39,16 @@ func (rt *Router) coordinate(m *placement.Map, o txnop.Txn, client origin.Origin
 	return res
 }
 
-// Followers returns the coordinator's access to the followers on a node.
-func Followers(replicas *hosting.Table, forwarder *forward.Forwarder) txn.Followers {
-	return localFollowers{reads: replicas.Reads, group: replicas.Group, forward: forwarder.Forward}
-}
-
-// LocalLeaders returns the coordinator's access to the leaders on a node.
-func LocalLeaders(replicas *hosting.Table, flusher *batch.Flusher) txn.LocalLeaders {
-	return localLeaders{writer: replicas.Writer, flusher: flusher}
-}
-
-type localFollowers struct {
-	group   func(id uint64) *group.Group
-	reads   func(id uint64) *reads.Replica
-	forward func(ctx context.Context, node string, req op.Request) op.Result
+// LocalReplicas is the coordinator's access to the replicas on its node. It implements [txn.Followers] and [txn.LocalLeaders].
+type LocalReplicas struct {
+	Table     *hosting.Table
+	Forwarder *forward.Forwarder
+	Flusher   *batch.Flusher
 }
 
 // Forward stops waiting when the first group gets another leader.
-func (l localFollowers) Forward(ctx context.Context, groups []uint64, o txnop.Txn) (res op.Result, sent bool) {
-	first := l.group(groups[0])
+func (l *LocalReplicas) Forward(ctx context.Context, groups []uint64, o txnop.Txn) (res op.Result, sent bool) {
+	first := l.Table.Group(groups[0])
 	if first == nil {
 		return res, false
 	}
@@ -67,25 +58,23 @@ func (l localFollowers) Forward(ctx context.Context, groups []uint64, o txnop.Tx
 		return res, false
 	}
 	for _, id := range groups[1:] {
-		if g := l.group(id); g == nil || g.Raft.Leader() != leader {
+		if g := l.Table.Group(id); g == nil || g.Raft.Leader() != leader {
 			return res, false
 		}
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := routing.WhileLeader(ctx, reign)
 	defer cancel()
-	defer context.AfterFunc(reign, cancel)()
-	return l.forward(ctx, leader, op.Request{Op: o}), true
+	return l.Forwarder.Forward(ctx, leader, op.Request{Op: o}), true
 }
 
-func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared op.GroupIndex) (finished bool) {
-	g := l.group(prepared.Group)
+func (l *LocalReplicas) AwaitFinish(ctx context.Context, a op.Attempt, prepared op.GroupIndex) (finished bool) {
+	g := l.Table.Group(prepared.Group)
 	if g == nil {
 		return false
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := routing.WhileLeader(ctx, g.Raft.LeaderContext())
 	defer cancel()
-	defer context.AfterFunc(g.Raft.LeaderContext(), cancel)()
-	if r := l.reads(prepared.Group); r != nil {
+	if r := l.Table.Reads(prepared.Group); r != nil {
 		r.NoteReader()
 	}
 	if err := g.FSM.Wait(ctx, prepared.Index); err != nil {
@@ -95,25 +84,20 @@ func (l localFollowers) AwaitFinish(ctx context.Context, a op.Attempt, prepared 
 	return !g.FSM.Txns().Prepared(a)
 }
 
-type localLeaders struct {
-	writer  func(id uint64) *writes.Writer
-	flusher *batch.Flusher
-}
-
-func (l localLeaders) leading(id uint64) *writes.Writer {
-	if w := l.writer(id); w != nil && w.Group.Raft.Leads() {
+func (l *LocalReplicas) leading(id uint64) *writes.Writer {
+	if w := l.Table.Writer(id); w != nil && w.Group.Raft.Leads() {
 		return w
 	}
 	return nil
 }
 
-func (l localLeaders) ExpectPrepare(group uint64) {
+func (l *LocalReplicas) ExpectPrepare(group uint64) {
 	if l.leading(group) != nil {
-		l.flusher.Expect()
+		l.Flusher.Expect()
 	}
 }
 
-func (l localLeaders) Finish(id uint64, o txnop.Finish) <-chan op.Result {
+func (l *LocalReplicas) Finish(id uint64, o txnop.Finish) <-chan op.Result {
 	w := l.leading(id)
 	if w == nil {
 		return nil

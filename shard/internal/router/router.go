@@ -26,9 +26,9 @@ type Config struct {
 	Self        string
 	Context     context.Context // ends with the node
 	Workers     *tasks.Workers
-	IsOpen      func() bool                                                 // the node has opened its replica of the meta group
-	WhyStarting func() string                                               // why it has not
-	Do          func(ctx context.Context, o op.Op, doubted *bool) op.Result // see shard.Do
+	IsOpen      func() bool   // the node has opened its replica of the meta group
+	WhyStarting func() string // why it has not
+	Do          txn.Do
 	Cluster     *metagroup.View
 	Replicas    *hosting.Table
 	Leaders     *routing.Leaders

@@ -70,8 +70,8 @@ func (hs childStatuses) leader() *ChildStatus {
 	return nil
 }
 
-// ChildrenConfig has the dependencies of [NewChildren].
-type ChildrenConfig struct {
+// Children creates this node's replicas of new groups, one at a time, and passes them their parent's entries.
+type Children struct {
 	Self        string
 	Witness     bool
 	Context     context.Context // ends with the node
@@ -83,19 +83,9 @@ type ChildrenConfig struct {
 	ReplicaOf   func(id, generation uint64) *Replica
 	Quarantined func(group uint64) (reason string, out bool)
 	Copies      *copies.Store
-}
-
-// Children creates this node's replicas of new groups, one at a time, and passes them their parent's entries.
-type Children struct {
-	ChildrenConfig
 
 	seeding  atomic.Uint64 // the generation of the replica that is being created
 	received atomic.Int64  // bytes of its copy
-}
-
-// NewChildren returns the part of a node that takes replicas of new groups.
-func NewChildren(c ChildrenConfig) *Children {
-	return &Children{ChildrenConfig: c}
 }
 
 // Append gives the group entries of its parent, if the replica here leads it, and tells how far it is.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -16,8 +15,6 @@ import (
 	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
-	"github.com/ringraft/ringraft/raftfsm"
-	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/copies"
 	"github.com/ringraft/ringraft/shard/internal/group"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -54,17 +51,10 @@ var errRestartSplit = errors.New("the split must begin again")
 
 // Parent carries out a split at the parent's leader. One goroutine uses it at a time.
 type Parent struct {
-	id           uint64 // of the group
-	self         string
-	log          *slog.Logger
-	fsm          *raftfsm.FSM
-	replica      *consensus.Replica
-	current      func() *placement.Map
-	ask          func(ctx context.Context, node string, kind peercall.Kind, q, a any) error
-	copyTo       func(name string, state consensus.Captured) error
-	end          func(context.Context, meta.ChangeEnd) error
-	confirms     func(context.Context, placement.Group) bool
-	proposeAlone func(context.Context, op.Write) op.Result
+	group  *group.Group
+	copies *copies.Store
+	ask    func(ctx context.Context, node string, kind peercall.Kind, q, a any) error
+	end    func(context.Context, meta.ChangeEnd) error
 
 	progress progress
 	copied   parentCopy
@@ -78,10 +68,7 @@ type progress struct {
 
 // NewParent returns the splitter of a replica that has started.
 func NewParent(g *group.Group, store *copies.Store) *Parent {
-	return &Parent{
-		id: g.ID, self: g.Self, log: g.Log, fsm: g.FSM, replica: g.Raft, current: g.Map, ask: g.Peers.AskAny, copyTo: store.Write,
-		end: g.Meta.EndChange, confirms: g.Meta.ConfirmsGroup, proposeAlone: g.ProposeAlone,
-	}
+	return &Parent{group: g, copies: store, ask: g.Peers.AskAny, end: g.Meta.EndChange}
 }
 
 // Advance continues a split, or aborts it if it makes no progress.
@@ -94,11 +81,11 @@ func (p *Parent) Advance(ctx context.Context, placed placement.Group) {
 	if err == nil {
 		return
 	}
-	p.log.Debug("the split has to wait", "err", err)
-	if errors.Is(err, errRestartSplit) || time.Since(p.progress.since) > timing.ChangeTimeout && p.fsm.Lineage().Split != c.ID {
-		p.log.Info("the split was aborted", "child", c.Child.Group, "err", err)
-		if err := p.end(ctx, meta.ChangeEnd{Group: p.id, ID: c.ID, Why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
-			p.log.Debug("the split cannot be aborted now", "err", err)
+	p.group.Log.Debug("the split has to wait", "err", err)
+	if errors.Is(err, errRestartSplit) || time.Since(p.progress.since) > timing.ChangeTimeout && p.group.FSM.Lineage().Split != c.ID {
+		p.group.Log.Info("the split was aborted", "child", c.Child.Group, "err", err)
+		if err := p.end(ctx, meta.ChangeEnd{Group: p.group.ID, ID: c.ID, Why: strings.ReplaceAll(err.Error(), "\n", ": ")}); err != nil {
+			p.group.Log.Debug("the split cannot be aborted now", "err", err)
 		}
 	}
 }
@@ -106,7 +93,7 @@ func (p *Parent) Advance(ctx context.Context, placed placement.Group) {
 // divide continues a split until it has to wait.
 func (p *Parent) divide(ctx context.Context, placed placement.Group) error {
 	c := placed.Change
-	if p.fsm.Lineage().Split == c.ID {
+	if p.group.FSM.Lineage().Split == c.ID {
 		return p.handOverSlots(ctx, c, nil, time.Now())
 	}
 	if p.copied.change != c.ID {
@@ -131,15 +118,15 @@ func (p *Parent) divide(ctx context.Context, placed placement.Group) error {
 	if err := p.sendEntries(ctx, c, leader, maxLag); err != nil {
 		return err
 	}
-	group.LogStep(p.log, "follow", leader.node)
-	if !p.confirms(ctx, placed) {
+	group.LogStep(p.group.Log, "follow", leader.node)
+	if !p.group.Meta.ConfirmsGroup(ctx, placed) {
 		return metagroup.ErrUnconfirmed
 	}
 	began, err := p.releaseSlots(ctx, placed, leader)
 	if err != nil {
 		return err
 	}
-	group.LogStep(p.log, "give away", leader.node)
+	group.LogStep(p.group.Log, "give away", leader.node)
 	return p.handOverSlots(ctx, c, leader, began)
 }
 
@@ -160,7 +147,7 @@ func (p *Parent) changeLeader(ctx context.Context, c *placement.Change, from, to
 	if err := p.ask(ctx, from, peercall.ParentEntries, &q, new(ChildStatus)); err != nil {
 		return fmt.Errorf("the new group keeps its leader: %w", err)
 	}
-	group.LogStep(p.log, "hand over", to)
+	group.LogStep(p.group.Log, "hand over", to)
 	return errors.New("the new group has changed its leader")
 }
 
@@ -179,14 +166,14 @@ func (p *Parent) handOverSlots(ctx context.Context, c *placement.Change, leader 
 			leader = nil // it may be another one by now
 		}
 		if !done && timing.Retries.Pause(limited, try) != nil {
-			p.log.Info("the split was aborted: the new group does not answer", "child", c.Child.Group)
+			p.group.Log.Info("the split was aborted: the new group does not answer", "child", c.Child.Group)
 			break
 		}
 	}
-	err := p.end(ctx, meta.ChangeEnd{Group: p.id, ID: c.ID, Done: done, At: p.fsm.Lineage().Since, Why: "the new group does not answer"})
+	err := p.end(ctx, meta.ChangeEnd{Group: p.group.ID, ID: c.ID, Done: done, At: p.group.FSM.Lineage().Since, Why: "the new group does not answer"})
 	if err == nil && done {
-		p.log.Info("the group was divided", "child", c.Child.Group, "pause", time.Since(began))
-		group.LogStep(p.log, "publish", c.Child.Replicas[0].Node)
+		p.group.Log.Info("the group was divided", "child", c.Child.Group, "pause", time.Since(began))
+		group.LogStep(p.group.Log, "publish", c.Child.Replicas[0].Node)
 	}
 	return err
 }
@@ -208,7 +195,7 @@ func (p *Parent) seedChild(ctx context.Context, c *placement.Change, child child
 	if sent > p.copied.sent {
 		p.copied.sent = sent
 		p.progress.since = time.Now()
-		p.replica.KeepAfter(p.copied.index)
+		p.group.Raft.KeepAfter(p.copied.index)
 	}
 	for i, r := range c.Child.Replicas {
 		if child[i].Copy != 0 {
@@ -225,23 +212,23 @@ func (p *Parent) seedChild(ctx context.Context, c *placement.Change, child child
 // copyForChild captures the state here, and writes it to disk. It waits for the end of a restore, because the copy lacks
 // the records that a restore is bringing. No other restore can begin during the split.
 func (p *Parent) copyForChild(c *placement.Change) error {
-	if p.current().Restoring != 0 || p.fsm.Lineage().Coming != 0 {
+	if p.group.Map().Restoring != 0 || p.group.FSM.Lineage().Coming != 0 {
 		return errors.New("a restore is under way")
 	}
 	id := rand.Uint64() | 1
-	state, index, first, err := p.fsm.Snapshots().CaptureChild(c.ID, id)
+	state, index, first, err := p.group.FSM.Snapshots().CaptureChild(c.ID, id)
 	if err != nil {
 		return err
 	}
-	s := SeedRequest{Group: c.Child.Group, Generation: c.ID, Replicas: c.Child.Replicas, Index: first, Node: p.self, Name: copies.SplitName(c.ID, id)}
+	s := SeedRequest{Group: c.Child.Group, Generation: c.ID, Replicas: c.Child.Replicas, Index: first, Node: p.group.Self, Name: copies.SplitName(c.ID, id)}
 	s.Copy = id
-	s.Bytes = p.fsm.Stats().Bytes
-	p.replica.KeepAfter(index)
-	if err := p.copyTo(s.Name, state); err != nil {
+	s.Bytes = p.group.FSM.Stats().Bytes
+	p.group.Raft.KeepAfter(index)
+	if err := p.copies.Write(s.Name, state); err != nil {
 		return err
 	}
 	p.copied = parentCopy{change: c.ID, id: id, index: index, SeedRequest: s}
-	group.LogStep(p.log, "copy", c.Child.Replicas[0].Node)
+	group.LogStep(p.group.Log, "copy", c.Child.Replicas[0].Node)
 	return nil
 }
 
@@ -252,10 +239,10 @@ func (p *Parent) sendEntries(ctx context.Context, c *placement.Change, to *Child
 		if to.Done {
 			return nil
 		}
-		p.replica.KeepAfter(to.From)
+		p.group.Raft.KeepAfter(to.From)
 		var entry op.EntryBuilder
 		after := to.From
-		err := p.replica.Entries(after, func(index uint64, command []byte) bool {
+		err := p.group.Raft.Entries(after, func(index uint64, command []byte) bool {
 			entry.Add(group.Encode(groupop.Inherit{After: after, Index: index, Entry: command}))
 			after = index
 			return entry.Size() < maxEntryBytes
@@ -277,7 +264,7 @@ func (p *Parent) sendEntries(ctx context.Context, c *placement.Change, to *Child
 		next.node = to.node
 		*to = next
 		before := lag
-		lag = p.replica.Applied() - to.From
+		lag = p.group.Raft.Applied() - to.From
 		if lag <= most && lag >= before && !to.Done {
 			return nil
 		}
@@ -292,16 +279,16 @@ func (p *Parent) releaseSlots(ctx context.Context, placed placement.Group, to *C
 	for _, run := range c.Slots {
 		split.Slots = append(split.Slots, groupop.SlotRun(run))
 	}
-	hold := txnop.Hold{OnSlot: p.current().Slots.Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
+	hold := txnop.Hold{OnSlot: p.group.Map().Slots.Kept(placed), TTL: splitHold, Backup: rand.Uint64()}
 	for range splitTries {
-		if res := p.proposeAlone(ctx, hold); res.Err != nil {
+		if res := p.group.ProposeAlone(ctx, hold); res.Err != nil {
 			return began, res.Err
 		}
 		if err := p.sendEntries(ctx, placed.Change, to, maxLag); err != nil {
 			return began, err
 		}
 		began = time.Now()
-		res := p.proposeAlone(ctx, split)
+		res := p.group.ProposeAlone(ctx, split)
 		if res.Err != nil {
 			return began, res.Err
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
+	"github.com/ringraft/ringraft/shard/internal/group"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/internal/timing"
@@ -33,8 +34,8 @@ func TestASplitWithoutProgressIsGivenUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var ended []meta.ChangeEnd
-			p := &Parent{fsm: raftfsm.New(raftfsm.Config{}), copied: parentCopy{change: 5, id: own}, progress: progress{change: 5, since: time.Now().Add(-test.age)}}
-			p.log = slog.New(slog.DiscardHandler)
+			p := &Parent{group: &group.Group{FSM: raftfsm.New(raftfsm.Config{})}, copied: parentCopy{change: 5, id: own}, progress: progress{change: 5, since: time.Now().Add(-test.age)}}
+			p.group.Log = slog.New(slog.DiscardHandler)
 			p.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
 			p.ask = func(_ context.Context, node string, kind peercall.Kind, _, a any) error {
 				if kind == peercall.ParentEntries {
@@ -54,8 +55,8 @@ func TestASplitWithoutProgressIsGivenUp(t *testing.T) {
 func TestSlotsStayIfTheChildDoesNotAnswer(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var ended []meta.ChangeEnd
-		p := &Parent{fsm: raftfsm.New(raftfsm.Config{})}
-		p.log = slog.New(slog.DiscardHandler)
+		p := &Parent{group: &group.Group{FSM: raftfsm.New(raftfsm.Config{})}}
+		p.group.Log = slog.New(slog.DiscardHandler)
 		p.end = func(_ context.Context, c meta.ChangeEnd) error { c.Why = ""; ended = append(ended, c); return nil }
 		p.ask = func(context.Context, string, peercall.Kind, any, any) error { return op.ErrUnavailable }
 		c := &placement.Change{ID: 5, Child: &placement.Child{Group: 2, Replicas: []placement.Replica{{Node: "a"}}}}

@@ -23,10 +23,6 @@ type acknowledged struct {
 	pending map[attemptName]bool
 }
 
-func newAcknowledged() *acknowledged {
-	return &acknowledged{pending: map[attemptName]bool{}}
-}
-
 // add returns the function that removes the attempt again.
 func (all *acknowledged) add(a op.Attempt) (remove func()) {
 	all.mu.Lock()
@@ -52,7 +48,7 @@ func (t *transaction) acknowledge(ctx context.Context) op.Result {
 	remove := t.acknowledged.add(t.attempt)
 	for _, p := range t.others {
 		t.indexes = append(t.indexes, p.prepared)
-		p.finishing = t.local.Finish(p.prepared.Group, t.finishOf(p, true)) // before the reply, so it is ahead of the client's next write
+		p.finishing = t.coordinator.Local.Finish(p.prepared.Group, t.finishOf(p, true)) // before the reply, so it is ahead of the client's next write
 	}
 	answer := t.answer()
 	t.inBackground(func() {
@@ -66,7 +62,7 @@ func (t *transaction) acknowledge(ctx context.Context) op.Result {
 
 // inBackground runs work on this goroutine if the node is stopping.
 func (t *transaction) inBackground(work func()) {
-	started := t.work.Start(work)
+	started := t.coordinator.Work.Start(work)
 	if !started {
 		work()
 	}

@@ -22,8 +22,8 @@ type Followers interface {
 }
 
 // delegate returns false if this node must coordinate.
-func (t *transaction) delegate(ctx context.Context, followers Followers, o txnop.Txn) (res op.Result, delegated bool) {
-	if t.acknowledged == nil || !IsNumberOf(t.self, t.attempt.Number) { // a transaction is forwarded only once
+func (t *transaction) delegate(ctx context.Context, o txnop.Txn) (res op.Result, delegated bool) {
+	if t.acknowledged == nil || !IsNumberOf(t.coordinator.Self, t.attempt.Number) { // a transaction is forwarded only once
 		return res, false
 	}
 	groups := []uint64{t.home.group}
@@ -35,14 +35,14 @@ func (t *transaction) delegate(ctx context.Context, followers Followers, o txnop
 		return res, false
 	}
 	wanted, cancel := origin.WhileWanted(origin.With(ctx, t.client), attempt)
-	res, delegated = followers.Forward(wanted, groups, o)
+	res, delegated = t.coordinator.Followers.Forward(wanted, groups, o)
 	cancel()
 	switch {
 	case !delegated:
 	case res.Err.Is(op.ErrUnknownOutcome):
 		res = t.takeOver(ctx)
 	case res.Err == nil && !res.Unmet:
-		t.followFinish(ctx, followers, res.Detail)
+		t.followFinish(ctx, res.Detail)
 	}
 	return res, delegated
 }
@@ -74,14 +74,14 @@ func (t *transaction) finishForLeader(ctx context.Context, committed bool) {
 }
 
 // followFinish counts the transaction as acknowledged until the replicas here have finished it. detail has the indexes of its answer.
-func (t *transaction) followFinish(ctx context.Context, followers Followers, detail []byte) {
+func (t *transaction) followFinish(ctx context.Context, detail []byte) {
 	var indexes []op.GroupIndex
 	if err := op.DecodeDetail(detail, &indexes); err != nil {
 		return // the caller then reads from each group, which waits for Finish
 	}
 	remove := t.acknowledged.add(t.attempt)
 	t.inBackground(func() {
-		finished := t.awaitFinish(ctx, followers, indexes)
+		finished := t.awaitFinish(ctx, indexes)
 		if !finished { // the other node may have failed. New leaders would wait for the deadline, because this node is alive
 			t.finishForLeader(ctx, true)
 		}
@@ -90,11 +90,11 @@ func (t *transaction) followFinish(ctx context.Context, followers Followers, det
 }
 
 // awaitFinish reports whether the replicas here have finished the attempt in time.
-func (t *transaction) awaitFinish(ctx context.Context, followers Followers, indexes []op.GroupIndex) (finished bool) {
+func (t *transaction) awaitFinish(ctx context.Context, indexes []op.GroupIndex) (finished bool) {
 	ctx, cancel := context.WithTimeout(ctx, consensus.CallTimeout)
 	defer cancel()
 	for _, at := range indexes {
-		finished = followers.AwaitFinish(ctx, t.attempt, at)
+		finished = t.coordinator.Followers.AwaitFinish(ctx, t.attempt, at)
 		if !finished {
 			return false
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/op/txnop"
 	"github.com/ringraft/ringraft/internal/sys/backoff"
-	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
@@ -31,18 +30,12 @@ var lockedPauses = backoff.Backoff{Min: 2 * time.Millisecond, Max: 32 * time.Mil
 // transaction is the state of one Run. If a key is locked, it makes another attempt. Before it asks the home group to commit, it may drop an
 // attempt by itself. After that, only the answer of the home group counts. If the coordinator dies, the groups' leaders finish the attempt.
 type transaction struct {
-	hash    op.Hash
-	ask     Do                    // the groups
-	current func() *placement.Map // the newest map. The parts were made by an older one, perhaps
-	work    *tasks.Group          // work that continues after the answer
-	// ended tells the home group later that the transaction has ended everywhere. It is nil if a node does not know op.EndTxns yet.
-	ended func(op.EndedTxn) bool
+	coordinator *Coordinator
+	hash        op.Hash
 
-	local LocalLeaders
 	// acknowledged is nil if the answer waits for Finish.
 	acknowledged *acknowledged
 
-	self   string        // this node
 	client origin.Origin // must still want the commit; nil: it is not asked
 	// reserved is set if an executor has computed the transaction. It gets one attempt, whose number is that of the reservation.
 	reserved bool
@@ -115,7 +108,7 @@ func (t *transaction) run(ctx context.Context) op.Result {
 			t.drop(ctx)
 			return res
 		}
-		t.attempt.Number, t.indexes = NumberOf(t.self), nil
+		t.attempt.Number, t.indexes = NumberOf(t.coordinator.Self), nil
 	}
 }
 
@@ -153,9 +146,9 @@ func (t *transaction) prepare(ctx context.Context) (refusal op.Result, ok bool) 
 	var first sync.Once
 	var late *time.Timer
 	for _, p := range t.others {
-		t.local.ExpectPrepare(p.group)
+		t.coordinator.Local.ExpectPrepare(p.group)
 	}
-	lean := compat.At(t.current().FeatureLevel).LeanParts
+	lean := compat.At(t.coordinator.Map().FeatureLevel).LeanParts
 	t.eachOther(func(p *txnPart) {
 		p.doubted = false
 		res := t.do(ctx, stepTimeout, p, txnop.Prepare{Attempt: t.attempt, Compares: p.compares, Ops: p.ops, Lean: lean})
@@ -236,25 +229,26 @@ func errUndecided(cause *op.Error) *op.Error {
 
 // drop tells the home group that the transaction was aborted before it was asked to commit. A client that has lost the answer asks there.
 func (t *transaction) drop(ctx context.Context) {
-	if t.ended == nil || !t.ended(op.EndedTxn{ID: t.attempt.ID, Home: t.attempt.Home, Outcome: op.Aborted}) {
+	queued := t.coordinator.ended.Add(op.EndedTxn{ID: t.attempt.ID, Home: t.attempt.Home, Outcome: op.Aborted})
+	if !queued {
 		t.do(ctx, consensus.CallTimeout, t.home, txnop.Decide{Attempt: t.attempt})
 	}
 }
 
 // end tells the home group that all groups have finished. That is not urgent.
 func (t *transaction) end(ctx context.Context) {
-	if t.ended != nil && t.ended(op.EndedTxn{ID: t.attempt.ID, Home: t.attempt.Home, Outcome: op.Committed}) {
-		return
+	queued := t.coordinator.ended.Add(op.EndedTxn{ID: t.attempt.ID, Home: t.attempt.Home, Outcome: op.Committed})
+	if !queued {
+		t.sendLater(ctx, txnop.Forget{Attempt: t.attempt})
 	}
-	t.sendLater(ctx, txnop.Forget{Attempt: t.attempt})
 }
 
 // sendLater sends o in the background. If that fails, the groups' leaders do its work after the deadline.
 func (t *transaction) sendLater(ctx context.Context, o op.Op) {
-	t.work.Start(func() {
+	t.coordinator.Work.Start(func() {
 		ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
 		defer cancel()
-		t.ask(ctx, o, nil)
+		t.coordinator.Do(ctx, o, nil)
 	})
 }
 
@@ -276,7 +270,7 @@ func (t *transaction) finish(ctx context.Context, commit bool) bool {
 }
 
 func (t *transaction) finishOf(p *txnPart, commit bool) txnop.Finish {
-	return txnop.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit, Forget: !p.doubted && t.ended != nil}
+	return txnop.Finish{Attempt: t.attempt, OnSlot: p.slot, Commit: commit, Forget: !p.doubted}
 }
 
 // finishPart sends Finish, unless the one that is queued on this node succeeds.
@@ -301,8 +295,8 @@ func (t *transaction) noteIndex(at op.GroupIndex) {
 func (t *transaction) do(ctx context.Context, timeout time.Duration, p *txnPart, o op.Op) op.Result {
 	ctx, cancel := context.WithTimeout(ctx, timeout+t.extra)
 	defer cancel()
-	res := t.ask(ctx, o, &p.doubted)
-	group := t.current().GroupAt(p.slot, res.Index)
+	res := t.coordinator.Do(ctx, o, &p.doubted)
+	group := t.coordinator.Map().GroupAt(p.slot, res.Index)
 	at := op.GroupIndex{Group: group, Index: res.Index}
 	if o.Code() == op.CodePrepare {
 		p.prepared = at

@@ -10,8 +10,8 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/routing"
 )
 
-// ReserverConfig has the dependencies of [NewReserver].
-type ReserverConfig struct {
+// Reserver reserves keys at the leaders of groups, for this node's executor.
+type Reserver struct {
 	Self       string
 	Context    context.Context // ends with the node
 	Background *tasks.Group
@@ -20,16 +20,6 @@ type ReserverConfig struct {
 	Leaders    *routing.Leaders
 	Writer     func(group uint64) *Writer    // nil if there is no replica here
 	NoteClock  func(group uint64, now int64) // gets the time of a group's leader
-}
-
-// Reserver reserves keys at the leaders of groups, for this node's executor.
-type Reserver struct {
-	ReserverConfig
-}
-
-// NewReserver returns the reserver of a node.
-func NewReserver(c ReserverConfig) *Reserver {
-	return &Reserver{ReserverConfig: c}
 }
 
 // Reserve implements shard.Replicas.Reserve.
