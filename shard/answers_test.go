@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 	"github.com/ringraft/ringraft/shard/internal/answermemory"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 )
@@ -21,7 +22,7 @@ func askLatest(ctx context.Context, t *testing.T, n *Node, level op.Level, keys 
 	question = append(question, make([]byte, 16)...) // no term, and no applied index
 	for _, key := range keys {
 		read := op.Request{Level: level, Op: op.Get{Key: []byte(key)}}
-		question = peercall.AppendPart(question, read.AppendTo(nil))
+		question = fields.AppendBytes(question, read.AppendTo(nil))
 	}
 	answer, err := n.PeerHandler().HandleCall(ctx, Caller{Node: "n2", Member: true}, question)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/txnop"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 	"github.com/ringraft/ringraft/shard/internal/audit"
 	"github.com/ringraft/ringraft/shard/internal/backup"
 	"github.com/ringraft/ringraft/shard/internal/formation"
@@ -38,7 +39,7 @@ func seedDocuments(f *testing.F) {
 // takes this one down. FuzzMetaCommand has the changes of the map.
 func FuzzHandleCall(f *testing.F) {
 	seedDocuments(f)
-	f.Add(peercall.AppendPart(nil, (&op.Request{Op: op.Delete{Key: []byte("k")}}).AppendTo(nil))) // a bundle
+	f.Add(fields.AppendBytes(nil, (&op.Request{Op: op.Delete{Key: []byte("k")}}).AppendTo(nil))) // a bundle
 	store, err := storage.NewMemory(storage.Config{Node: "n1"}, nil)
 	if err != nil {
 		f.Fatal(err)

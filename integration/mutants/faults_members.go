@@ -123,12 +123,12 @@ var memberFaults = []fault{
 	// Backups.
 	{
 		name: "halfsaved", what: "A backup lacks the prepared parts of transactions that were committed.",
-		edits: []edit{{`if s.group.FSM.Txns().Prepared(finish.Attempt) {`, `if false {`}},
+		edits: []edit{{`if s.Group.FSM.Txns().Prepared(finish.Attempt) {`, `if false {`}},
 		nets:  []net{{"TestSimBackupsHaveTransactionsWhole"}, {"TestSimABackupWaitsForNoOpenTransaction"}},
 	},
 	{
 		name: "noinstant", what: "Groups go on taking writes while a backup captures one after the other.",
-		edits: []edit{{"err := s.group.Batcher.Hold(ctx)\n", "err := ctx.Err()\n"}},
+		edits: []edit{{"err := s.Group.Batcher.Hold(ctx)\n", "err := ctx.Err()\n"}},
 		nets:  []net{{"TestSimBackupsHaveTransactionsWhole"}},
 	},
 	{

@@ -36,7 +36,7 @@ type NodeStatus struct {
 
 	Sentinel   string `codec:"sentinel,omitempty"`   // host:port where it answers as a Redis Sentinel, or ""
 	Standalone bool   `codec:"standalone,omitempty"` // as the master, it leads all groups that it holds
-	// CountsDatabases says that its replicas report Databases. Release 1.0.0 does not.
+	// CountsDatabases is always true. Without it, a node of release 1.5 scans all keys of a database to answer DBSIZE.
 	CountsDatabases bool `codec:"counts_databases,omitempty"`
 	// DiskWrite is how long its recent writes to disk took, in µs. It is 0 if there were none, and up to release 1.1.0.
 	DiskWrite int64 `codec:"disk_write,omitempty"`

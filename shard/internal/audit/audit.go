@@ -96,7 +96,7 @@ func (au *Auditor) Approve(ctx context.Context, index uint64) error {
 	if len(placed.Cold) == 0 || au.replica.Load() == nil {
 		return nil
 	}
-	isAway := func(node string) bool { return node != au.group.Self && !au.group.Peers.Reachable(node) }
+	isAway := func(node string) bool { return !au.group.Peers.Reaches(node) }
 	asking, cancel := context.WithTimeout(ctx, approveTimeout)
 	defer cancel()
 	for try := 0; known; try++ {

@@ -97,7 +97,7 @@ func (d *Leader) requeue() {
 // isUnreachable reports whether this node does not reach the one that has popped elements.
 func (d *Leader) isUnreachable(source op.DeliverySource) bool {
 	return !slices.ContainsFunc(d.group.Map().Nodes, func(n placement.Node) bool {
-		return source.Of(n.ID) && (n.ID == d.group.Self || d.group.Peers.Reachable(n.ID))
+		return source.Of(n.ID) && d.group.Peers.Reaches(n.ID)
 	})
 }
 

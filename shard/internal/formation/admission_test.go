@@ -17,9 +17,9 @@ func (*emptyWelcome) CallAt(context.Context, string, []byte) ([]byte, error) {
 
 func TestAWelcomeWithoutMembersIsIgnored(t *testing.T) {
 	t.Parallel()
-	ap := applicant{peers: peercall.New(peercall.Config{})}
-	ap.peers.Connect(new(emptyWelcome))
-	if w, _ := ap.apply(t.Context(), []string{"n1:2"}, Disk{}); w.Busy == "" {
+	s := &Starter{Peers: peercall.New(peercall.Config{})}
+	s.Peers.Connect(new(emptyWelcome))
+	if w, _ := s.applyAt(t.Context(), []string{"n1:2"}, Facts{}, Features{}); w.Busy == "" {
 		t.Errorf("got %+v, want a reason to wait", w)
 	}
 }

@@ -51,7 +51,7 @@ func (s *Starter) AwaitFullStop(ctx context.Context) error {
 	return nil
 }
 
-// needsFullStop is false for a damaged node. It rejoins as an empty one, see applicant.checkLevel.
+// needsFullStop is false for a damaged node. It rejoins as an empty one, see checkLevel.
 func (f Facts) needsFullStop() bool {
 	return f.Disk.hasOwnMap() && f.Disk.Map.IsTooOld() && f.damage() == nil
 }
@@ -115,9 +115,8 @@ func (f Facts) earlierReleases() []string {
 
 // checkLevel returns a refusal if the cluster at some addresses is too old, and nothing if it is not. Earlier releases would admit the
 // node. They tell a stranger their level only when they refuse it, so this application claims to know no level.
-func (ap applicant) checkLevel(ctx context.Context, via []string, disk Disk) (_ JoinResponse, address string) {
-	ap.features = Features{}
-	w, address := ap.apply(ctx, via, disk)
+func (s *Starter) checkLevel(ctx context.Context, via []string, f Facts) (_ JoinResponse, address string) {
+	w, address := s.applyAt(ctx, via, f, Features{})
 	var level uint64
 	_, err := fmt.Sscanf(w.Refusal, "the cluster is at feature level %d,", &level)
 	switch {

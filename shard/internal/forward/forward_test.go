@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/internal/timing"
@@ -164,7 +165,7 @@ func TestEachWriteOfABundleGetsItsOwnResult(t *testing.T) {
 					<-ctx.Done()
 					return nil, ctx.Err()
 				}
-				b = peercall.AppendPart(b, (&op.Result{Version: req.Sequence}).AppendTo(nil))
+				b = fields.AppendBytes(b, (&op.Result{Version: req.Sequence}).AppendTo(nil))
 			}
 			return b, nil
 		})
@@ -222,7 +223,7 @@ func TestSomeWritesAreForwardedAlone(t *testing.T) {
 func TestBundlesOfOthersAreBounded(t *testing.T) {
 	t.Parallel()
 	f, req := batchForwarder(t, nil), numbered(1)
-	one := peercall.AppendPart(nil, req.AppendTo(nil))
+	one := fields.AppendBytes(nil, req.AppendTo(nil))
 	for want, body := range map[string][]byte{
 		"0 writes":   nil,
 		"257 writes": bytes.Repeat(one, batchWrites+1),

@@ -79,7 +79,7 @@ func (c *roleChange) becomeCold() {
 		}
 		return
 	}
-	isAway := func(node string) bool { return node != c.group.Self && !c.group.Peers.Reachable(node) }
+	isAway := func(node string) bool { return !c.group.Peers.Reaches(node) }
 	isAsleep := func(node string) bool { return !c.isAwake(ctx, node) }
 	leader := c.group.Raft.Leader()
 	if leader == "" || leader == c.group.Self || slices.ContainsFunc(meta.NodesOf(placed), isAway) || slices.ContainsFunc(placed.Warm(), isAsleep) {

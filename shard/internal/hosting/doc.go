@@ -3,7 +3,7 @@
 //  1. [Manager.Follow] gets each new map. It opens the missing replicas, and deletes the ones that have moved away (manager.go).
 //  2. A [Replica] is a group's core with one part for each mechanism. replica.go connects them.
 //  3. The [Table] has the running replicas. One that is cold or still joins its group is on standby, and serves nobody.
-//  4. [Maintenance] calls the periodic work of all parts, from one goroutine. It also makes replicas cold or warm (cold.go).
+//  4. [Manager.Maintain] calls the periodic work of all parts, from one goroutine. It also makes replicas cold or warm (cold.go).
 //
 // A damaged or diverged replica goes into quarantine (quarantine.go). revive.go starts a group again from its last replica, and
 // reset.go without any.

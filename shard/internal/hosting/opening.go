@@ -1,11 +1,12 @@
 package hosting
 
 import (
-	"cmp"
 	"fmt"
 	"runtime"
 	"slices"
 	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
@@ -17,18 +18,12 @@ import (
 
 // openTogether opens the replicas of some groups, as many at once as there are processors. It returns the first error.
 func openTogether(groups []uint64, open func(group uint64) error) error {
-	var all sync.WaitGroup
-	errs := make([]error, len(groups))
-	running := make(chan struct{}, runtime.GOMAXPROCS(0))
-	for i, group := range groups {
-		running <- struct{}{}
-		all.Go(func() {
-			errs[i] = open(group)
-			<-running
-		})
+	var all errgroup.Group
+	all.SetLimit(runtime.GOMAXPROCS(0))
+	for _, group := range groups {
+		all.Go(func() error { return open(group) })
 	}
-	all.Wait()
-	return cmp.Or(errs...)
+	return all.Wait()
 }
 
 // openingStates are the states of the replicas that are being opened. Their memory must count for the heap's soft limit, or the garbage

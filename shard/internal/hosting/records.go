@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/claim"
 	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/raftfsm"
 )
@@ -17,18 +18,12 @@ import (
 // is evicted or refused because of its state. See docs/decisions/0096-memory-of-nodes.md.
 
 // Records measures the records of all replicas on a node. Any goroutine may use it.
-type Records struct {
-	manager *Manager
-	table   *Table
-}
-
-// NewRecords returns the measure of a manager's replicas.
-func NewRecords(mg *Manager) *Records { return &Records{manager: mg, table: mg.Table} }
+type Records struct{ Manager *Manager }
 
 // MemoryHeld returns how many bytes are reserved for the records of all replicas, with those that are being opened.
 func (rs *Records) MemoryHeld() int64 {
-	bytes := rs.manager.opening.memoryHeld()
-	for _, r := range rs.table.All() {
+	bytes := rs.Manager.opening.memoryHeld()
+	for _, r := range rs.Manager.Table.All() {
 		bytes += r.Group.FSM.Usage().MemoryHeld()
 	}
 	return bytes
@@ -36,7 +31,7 @@ func (rs *Records) MemoryHeld() int64 {
 
 // CountRecords adds 1 to count whenever one of the node's present replicas touches a record. It is for tests.
 func (rs *Records) CountRecords(count *atomic.Int64) {
-	for _, r := range rs.table.All() {
+	for _, r := range rs.Manager.Table.All() {
 		r.Group.FSM.Usage().CountRecords(count)
 	}
 }
@@ -47,7 +42,7 @@ func (rs *Records) RecordUse() sizing.RecordUse { return rs.RecordUseOf(nil) }
 // RecordUseOf is RecordUse with the part of a key's rule. key may be nil.
 func (rs *Records) RecordUseOf(key []byte) sizing.RecordUse {
 	use := sizing.RecordUse{Held: rs.MemoryHeld()}
-	for _, r := range rs.table.All() {
+	for _, r := range rs.Manager.Table.All() {
 		g := r.Group.FSM.Usage().Use()
 		g.Group = r.Group.ID
 		if len(key) > 0 {
@@ -61,16 +56,12 @@ func (rs *Records) RecordUseOf(key []byte) sizing.RecordUse {
 // CurrentRecordUse is RecordUseOf after the replicas have caught up. One that has not by the end of ctx has nothing pending or evictable.
 func (rs *Records) CurrentRecordUse(ctx context.Context, key []byte) sizing.RecordUse {
 	var current sync.Map
-	var replicas sync.WaitGroup
-	for _, r := range rs.table.All() {
-		replicas.Go(func() {
-			err := r.Reads.CatchUp(ctx)
-			if err == nil {
-				current.Store(r.Group.ID, true)
-			}
-		})
-	}
-	replicas.Wait()
+	tasks.InParallel(rs.Manager.Table.All(), func(_ int, r *Replica) {
+		err := r.Reads.CatchUp(ctx)
+		if err == nil {
+			current.Store(r.Group.ID, true)
+		}
+	})
 	use := rs.RecordUseOf(key)
 	for i, g := range use.Groups {
 		if _, caughtUp := current.Load(g.Group); !caughtUp {
@@ -88,7 +79,7 @@ type quotaShare struct {
 
 // CheckQuotas returns the error with which a quota will refuse some writes, or nil.
 func (rs *Records) CheckQuotas(ctx context.Context, c claim.Claim) *op.Error {
-	m := rs.manager.Map()
+	m := rs.Manager.Map()
 	if c.Uncertain {
 		return nil
 	}
@@ -157,7 +148,7 @@ func (rs *Records) checkQuota(ctx context.Context, m *placement.Map, share quota
 
 // currentState returns nil unless the node has a replica of the group in memory, and that catches up.
 func (rs *Records) currentState(ctx context.Context, group uint64) *raftfsm.FSM {
-	r := rs.table.Serving(group)
+	r := rs.Manager.Table.Serving(group)
 	if r == nil {
 		return nil
 	}

@@ -21,7 +21,7 @@ func (m *Replica) latestEpoch(ctx context.Context) (epoch uint64) {
 	if leader == "" || known.Epoch == 0 {
 		return 0
 	}
-	// All releases know these two calls. A leader answers the first only after a read index.
+	// A leader answers the first call only after a read index.
 	var confirmed placement.Group
 	if err := m.Peers.AskAny(ctx, leader, peercall.GroupEntry, known.Groups[0].ID, &confirmed); err != nil || confirmed.ID == 0 {
 		return 0

@@ -30,7 +30,7 @@ const (
 func (m *Replica) arrangeVoters(ctx context.Context) {
 	cluster := *m.Map()
 	members := m.Raft.Members()
-	next := nextVoterStep(cluster, members, m.Self.ID, m.reaches)
+	next := nextVoterStep(cluster, members, m.Self.ID, m.Peers.Reaches)
 	var err error
 	switch next.do {
 	case voterAdmit:

@@ -10,14 +10,24 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
-// Network carries calls. shard.Peers describes its methods.
+// Network carries calls.
 type Network interface {
+	// Call sends a request to shard.PeerHandler.HandleCall of another node, until ctx ends. If the request was
+	// certainly not handled, some error in the tree of its error has a method NotHandled that
+	// returns true.
 	Call(ctx context.Context, node string, request []byte) ([]byte, error)
-	CallAt(ctx context.Context, address string, request []byte) ([]byte, error)
+	// Quiet returns the number of this node's quiet connection to another one, see peer.Network.
 	Quiet(node string) uint64
+	// CallAt is Call to whichever node listens at an address.
+	CallAt(ctx context.Context, address string, request []byte) ([]byte, error)
+	// Reachable reports whether node has answered recently.
 	Reachable(node string) bool
+	// Refusal returns why a node refuses this one, in its own words, or "".
 	Refusal(node string) string
+	// Expired reports whether node cannot be reached because the time of its certificate is over.
 	Expired(node string) bool
+	// Join tells the network which cluster this node belongs to. It is called once that is known. It is called with ""
+	// when the data directory has a new incarnation, because its files are damaged.
 	Join(cluster string)
 }
 
@@ -40,6 +50,9 @@ func New(c Config) *Client { return &Client{cfg: c} }
 
 // Connect sets the network. It must precede all calls to other nodes.
 func (c *Client) Connect(network Network) { c.Network = network }
+
+// Reaches is Reachable for any node, also this one.
+func (c *Client) Reaches(node string) bool { return node == c.cfg.Self || c.Reachable(node) }
 
 // Ask sends a document to node and decodes the answer into a, a pointer.
 func (c *Client) Ask(ctx context.Context, node string, kind Kind, q, a any) error {
@@ -99,4 +112,26 @@ func Answer[Q, A any](body []byte, handle func(Q) A) ([]byte, error) {
 		return nil, fmt.Errorf("malformed call: %w", err)
 	}
 	return op.EncodeDetail(handle(q)), nil
+}
+
+// Handler answers one kind of call of the node from. Plain, WithContext and WithSender make one from a function of documents.
+type Handler func(ctx context.Context, from string, body []byte) ([]byte, error)
+
+// Plain is for a function that needs only the question.
+func Plain[Q, A any](handle func(Q) A) Handler {
+	return func(_ context.Context, _ string, body []byte) ([]byte, error) { return Answer(body, handle) }
+}
+
+// WithContext is for a function that may wait.
+func WithContext[Q, A any](handle func(context.Context, Q) A) Handler {
+	return func(ctx context.Context, _ string, body []byte) ([]byte, error) {
+		return Answer(body, func(q Q) A { return handle(ctx, q) })
+	}
+}
+
+// WithSender is for a function that needs the id of the calling node.
+func WithSender[Q, A any](handle func(from string, q Q) A) Handler {
+	return func(_ context.Context, from string, body []byte) ([]byte, error) {
+		return Answer(body, func(q Q) A { return handle(from, q) })
+	}
 }

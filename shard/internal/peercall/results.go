@@ -5,15 +5,11 @@ import (
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 )
 
 // MaxAnswerBytes limits the results in one answer. One result always fits.
 const MaxAnswerBytes = 1 << 20
-
-// AppendPart appends a part after its length.
-func AppendPart(b, part []byte) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(part))), part...)
-}
 
 // AppendResult appends a result as a part. It makes no other copy of a long one.
 func AppendResult(b []byte, res op.Result) []byte {
@@ -27,16 +23,13 @@ func AppendResult(b []byte, res op.Result) []byte {
 // resultHeadBytes is room for the length of a part, and for the fields of a usual result beside its payload.
 const resultHeadBytes = 64
 
-// SplitParts returns the parts that AppendPart has written. They share the memory of b.
+// SplitParts returns the parts that fields.AppendBytes has written. They share the memory of b.
 func SplitParts(b []byte) (parts [][]byte, err error) {
-	for len(b) > 0 {
-		size, n := binary.Uvarint(b)
-		if n <= 0 || size > uint64(len(b)-n) {
+	for r := (fields.Reader{B: b}); len(r.B) > 0; {
+		parts = append(parts, r.Bytes())
+		if r.Err() != nil {
 			return nil, ErrShort
 		}
-		end := n + int(size)
-		parts = append(parts, b[n:end:end])
-		b = b[end:]
 	}
 	return parts, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/opcodec"
+	"github.com/ringraft/ringraft/internal/sys/fields"
 	"github.com/ringraft/ringraft/raftfsm"
 	"github.com/ringraft/ringraft/shard/internal/peercall"
 	"github.com/ringraft/ringraft/shard/internal/routing"
@@ -41,7 +42,7 @@ func askLatest(ctx context.Context, peers *peercall.Client, node string, q quest
 		if reads[i].req.Op != nil {
 			request = reads[i].req.AppendTo(nil)
 		}
-		b = peercall.AppendPart(b, request)
+		b = fields.AppendBytes(b, request)
 	}
 	reply, err := peers.Call(ctx, node, b)
 	if err != nil {
@@ -88,7 +89,7 @@ func (rd *Reader) HandleLatest(ctx context.Context, from peercall.Sender, body [
 	answer := r.newLatestAnswer(ctx, rd.Answers, latest)
 	for i := 0; i < len(requests) && !answer.isFull(); i++ {
 		if len(requests[i]) == 0 {
-			answer.encoded = peercall.AppendPart(answer.encoded, nil)
+			answer.encoded = fields.AppendBytes(answer.encoded, "")
 		} else {
 			answer.Reply(r.readFor(requests[i], latest.Number, answer))
 		}
