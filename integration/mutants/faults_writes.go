@@ -125,7 +125,7 @@ var writeFaults = []fault{
 	},
 	{
 		name: "lateprepare", what: "A group forgets its part of a transaction, though a request to prepare it can still arrive.",
-		edits: []edit{{`Forget: !p.doubted`, `Forget: t.ended != nil`}},
+		edits: []edit{{`Forget: !p.doubted`, `Forget: true`}},
 		nets:  []net{{"TestSimLateRequestsLockNothing"}},
 	},
 	{
