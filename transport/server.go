@@ -166,4 +166,4 @@ func (s *Server) Usage(yield func(operation string, counts *usage.Counts) bool) 
 }
 
 // Clients returns the number of open connections.
-func (s *Server) Clients() int { return len(s.Open()) }
+func (s *Server) Clients() int { return s.Len() }

@@ -105,7 +105,7 @@ func (c *serverConn) Run() {
 	writer.Wait()
 	c.leave()
 	if reason != nil {
-		stream.Linger(c.conn.Conn)
+		stream.Linger(c.conn.Conn, stream.LingerTimeout)
 	}
 }
 

@@ -161,7 +161,7 @@ func (c *conn) Run() {
 	c.replies.Close()
 	c.pipeline.Close()
 	if linger != clientHasClosed {
-		stream.LingerFor(c.socket.Conn, linger)
+		stream.Linger(c.socket.Conn, linger)
 	}
 }
 

@@ -3,6 +3,8 @@ package certs
 import (
 	"context"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 const (
@@ -38,10 +40,8 @@ func (d *Directory) Watch(ctx context.Context) {
 			soon = end
 			d.log.Warn("the certificate expires soon: "+advice, "certs", d.path, "ends", end)
 		}
-		select {
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, watchInterval) {
 			return
-		case <-time.After(watchInterval):
 		}
 	}
 }

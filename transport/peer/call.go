@@ -34,14 +34,15 @@ func (n *Network) Call(ctx context.Context, node string, request []byte) ([]byte
 
 // call sends how long the caller waits, and the request.
 func (c *outbound) call(ctx context.Context, request []byte) ([]byte, error) {
-	if len(request) < gather.Long {
-		return c.exchange(ctx, kindCall, "", func(b []byte) []byte { return append(appendTimeLeft(ctx, b), request...) })
-	}
-	encode := func(b *gather.Buffer) {
-		b.B = appendTimeLeft(ctx, b.B)
-		b.Append(request)
-	}
-	return c.exchangeBy(ctx, func(id uint64) error { return c.out.putLong(ctx, gatherFrame(kindCall, id, "", encode)) })
+	return c.exchange(ctx, func(id uint64) error {
+		if len(request) < gather.Long {
+			return c.out.put(ctx, kindCall, id, "", func(b []byte) []byte { return append(appendTimeLeft(ctx, b), request...) })
+		}
+		return c.out.putLong(ctx, gatherFrame(kindCall, id, "", func(b *gather.Buffer) {
+			b.B = appendTimeLeft(ctx, b.B)
+			b.Append(request)
+		}))
+	})
 }
 
 // appendTimeLeft rounds up, so that the handler never gives up first.

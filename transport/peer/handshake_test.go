@@ -75,7 +75,9 @@ func TestRaftMessagesFromStrangersAreRefusedByTheReceiverToo(t *testing.T) {
 			t.Fatal(err)
 		}
 		conn := a.links["b"].current()
-		_, err := conn.exchange(t.Context(), kindVote, "b/1/1", func(b []byte) []byte { return appendRequest(b, &raft.RequestVoteRequest{}) })
+		_, err := conn.exchange(t.Context(), func(id uint64) error {
+			return conn.out.put(t.Context(), kindVote, id, "b/1/1", func(b []byte) []byte { return appendRequest(b, &raft.RequestVoteRequest{}) })
+		})
 		if !errors.Is(err, errUnreachable) || !strings.Contains(err.Error(), errNotMember.Error()) || len(to.Consumer()) > 0 {
 			t.Errorf("err = %v with %d messages delivered", err, len(to.Consumer()))
 		}
@@ -217,7 +219,7 @@ func TestVersionsThatMeetAreTaken(t *testing.T) {
 	}{
 		{protocolVersion, 0, true}, {protocolVersion + 1, 0, false}, {protocolVersion + 1, 1, true}, {99, 99, true}, {oldestVersion - 1, 1, false},
 	} {
-		_, err := readPreamble(bufio.NewReader(strings.NewReader(magic + string([]byte{tc.newest, tc.older}))))
+		err := readPreamble(bufio.NewReader(strings.NewReader(magic + string([]byte{tc.newest, tc.older}))))
 		if (err == nil) != tc.taken {
 			t.Errorf("version %d and %d older ones: %v; want it taken: %v", tc.newest, tc.older, err, tc.taken)
 		}
@@ -238,7 +240,7 @@ func TestAnotherVersionIsTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := bufio.NewReader(conn)
-	if _, err := readPreamble(r); err != nil {
+	if err := readPreamble(r); err != nil {
 		t.Fatal(err)
 	}
 	f, err := readFrame(r, maxHandshake)

@@ -70,27 +70,6 @@ func (h *heartbeats) take() []byte {
 	return b
 }
 
-// beat sends a heartbeat with the next frame of heartbeats, or alone if that frame is full. It
-// waits for the answer.
-func (c *outbound) beat(ctx context.Context, target string, request *raft.AppendEntriesRequest, response any) error {
-	if !c.stream.member {
-		return c.link.unreachable(errNotMember)
-	}
-	id, answers, err := c.register()
-	if err != nil {
-		return c.link.unreachable(err)
-	}
-	if !c.beats.add(id, target, request, c.link.net.cfg.maxFrame/answerGrowth) {
-		c.take(id)
-		return c.raftExchange(ctx, kindAppend, target, request, response)
-	}
-	b, err := c.await(ctx, id, answers)
-	if err != nil {
-		return err
-	}
-	return decodeResponse(b, response)
-}
-
 // sendBeats sends the heartbeats that wait, in at most one frame per HeartbeatWait, until ctx
 // ends. All connections send at the same moment, also those of other nodes if the clocks agree:
 // each wake-up costs an idle process more than the work.

@@ -104,7 +104,7 @@ func (l *link) run() {
 
 // serve runs a connection until it ends, with a quiet one beside it.
 func (l *link) serve(s *outbound) error {
-	if s.stream.member && s.stream.version >= quietVersion {
+	if s.stream.member {
 		ctx, cancel := context.WithCancel(l.net.ctx)
 		defer cancel()
 		l.net.wg.Go(func() { l.holdQuiet(ctx) })

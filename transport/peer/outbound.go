@@ -149,14 +149,9 @@ func (c *outbound) deliver(f frame) error {
 	return nil
 }
 
-// exchange sends a request, and waits for its answer until ctx ends. The error is ErrUnreachable if
-// the request was certainly not handled.
-func (c *outbound) exchange(ctx context.Context, k kind, target string, encode func([]byte) []byte) ([]byte, error) {
-	return c.exchangeBy(ctx, func(id uint64) error { return c.out.put(ctx, k, id, target, encode) })
-}
-
-// exchangeBy is exchange for a function that queues the request.
-func (c *outbound) exchangeBy(ctx context.Context, put func(id uint64) error) ([]byte, error) {
+// exchange queues a request with put, and waits for its answer until ctx ends. The error is errUnreachable if the request was certainly
+// not handled.
+func (c *outbound) exchange(ctx context.Context, put func(id uint64) error) ([]byte, error) {
 	id, answers, err := c.register()
 	if err == nil {
 		err = put(id)
@@ -165,11 +160,6 @@ func (c *outbound) exchangeBy(ctx context.Context, put func(id uint64) error) ([
 		c.take(id)
 		return nil, c.link.unreachable(err)
 	}
-	return c.await(ctx, id, answers)
-}
-
-// await returns the answer to a request that was sent.
-func (c *outbound) await(ctx context.Context, id uint64, answers <-chan answer) ([]byte, error) {
 	select {
 	case a := <-answers:
 		return a.payload, a.err
@@ -205,16 +195,22 @@ func (c *outbound) raftExchange(ctx context.Context, k kind, target string, requ
 	if !c.stream.member {
 		return c.link.unreachable(errNotMember)
 	}
-	b, err := c.exchangeBy(ctx, func(id uint64) error { return c.putRaft(ctx, k, id, target, request) })
+	b, err := c.exchange(ctx, func(id uint64) error { return c.putRaft(ctx, k, id, target, request) })
 	if err != nil {
 		return err
 	}
 	return decodeResponse(b, response)
 }
 
-// putRaft does not copy the data of long entries.
+// putRaft does not copy the data of long entries. A heartbeat leaves with the next frame of heartbeats, or alone if that is full.
 func (c *outbound) putRaft(ctx context.Context, k kind, id uint64, target string, request any) error {
 	m, appends := request.(*raft.AppendEntriesRequest)
+	if appends && isHeartbeat(m) {
+		queued := c.beats.add(id, target, m, c.link.net.cfg.maxFrame/answerGrowth)
+		if queued {
+			return nil
+		}
+	}
 	if appends && slices.ContainsFunc(m.Entries, hasLongData) {
 		return c.out.putLong(ctx, gatherFrame(k, id, target, func(b *gather.Buffer) { gatherEntries(b, m) }))
 	}

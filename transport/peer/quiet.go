@@ -16,9 +16,6 @@ const (
 	farewellTimeout = 100 * time.Millisecond
 )
 
-// quietVersion is the first version of the protocol that has these connections.
-const quietVersion = 4
-
 // Quiet returns the number of the quiet connection that this node has opened to another one, or 0 if
 // there is none. The other node gets the number with its Farewell.
 func (n *Network) Quiet(node string) uint64 {

@@ -27,7 +27,6 @@ type stream struct {
 	reader   *bufio.Reader   // of what arrives
 	member   bool            // both ends are members of one cluster
 	dialled  string          // the address, if this node has opened the connection
-	version  byte            // the newest that the other end speaks
 	number   uint64          // of a quiet connection, chosen by the node that opens it
 	patience time.Duration   // for a read or a piece of a write; set before it is shared
 	until    time.Time       // if set, no deadline lies behind it; for the handshake

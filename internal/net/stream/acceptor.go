@@ -203,13 +203,10 @@ func (a *Acceptor) Len() int {
 	return len(a.conns)
 }
 
-// Linger discards what the client still sends, until the client closes its end. If the socket were
+// Linger discards what the client still sends, until the client closes its end, or for limit. If the socket were
 // closed with unread bytes, the system would reset the connection, and the client might lose the
 // last message.
-func Linger(conn net.Conn) { LingerFor(conn, LingerTimeout) }
-
-// LingerFor is Linger with another time limit.
-func LingerFor(conn net.Conn, limit time.Duration) {
+func Linger(conn net.Conn, limit time.Duration) {
 	if half, ok := conn.(interface{ CloseWrite() error }); ok && half.CloseWrite() != nil {
 		return
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // keptBuffer is the greatest capacity, in bytes, that a buffer keeps between two
@@ -36,7 +37,7 @@ type BurstWriter struct {
 	socket  *Socket
 	timeout time.Duration // for a write that makes no progress
 	take    Take
-	wake    chan struct{} // holds one token, see Signal
+	wake    tasks.Signal
 	blocked atomic.Bool
 
 	turn  sync.Mutex // held while bytes are taken and written
@@ -52,7 +53,7 @@ type Take func(spare []byte) (burst []byte, more bool)
 // NewBurstWriter returns a writer that sends to socket what take returns. A write fails if it makes
 // no progress within timeout.
 func NewBurstWriter(socket *Socket, timeout time.Duration, take Take) *BurstWriter {
-	return &BurstWriter{socket: socket, timeout: timeout, take: take, wake: make(chan struct{}, 1)}
+	return &BurstWriter{socket: socket, timeout: timeout, take: take, wake: tasks.NewSignal()}
 }
 
 // Signal tells the writer that there is something to write. It does not block.
@@ -60,10 +61,7 @@ func (w *BurstWriter) Signal() {
 	if w.Needed != nil {
 		w.Needed()
 	}
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	w.wake.Send()
 }
 
 // Blocked reports whether the writer waits for the peer to read.

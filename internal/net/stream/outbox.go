@@ -93,9 +93,7 @@ func (o *Outbox) Borrow(n int) []byte {
 
 // Return takes back the piece that Borrow returned.
 func (o *Outbox) Return(b []byte) {
-	if len(o.open) > 0 {
-		o.close()
-	}
+	o.close()
 	o.open = b
 	if len(b) > pieceSize/8*7 {
 		o.close()
@@ -109,9 +107,7 @@ func (o *Outbox) Add(message []byte) {
 		o.Return(append(o.Borrow(len(message)), message...))
 		return
 	}
-	if len(o.open) > 0 {
-		o.close()
-	}
+	o.close()
 	o.open = message
 	o.close()
 	o.charge()
@@ -133,14 +129,16 @@ func (o *Outbox) AddStream(message io.ReadCloser, size, memory int) {
 }
 
 func (o *Outbox) addPiece(p piece) {
-	if len(o.open) > 0 {
-		o.close()
-	}
+	o.close()
 	o.push(p)
 	o.charge()
 }
 
+// close lets the newest piece take no more messages, unless it is empty.
 func (o *Outbox) close() {
+	if len(o.open) == 0 {
+		return
+	}
 	o.push(piece{bytes: o.open, size: len(o.open), memory: cap(o.open)})
 	o.open = nil
 }

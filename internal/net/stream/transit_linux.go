@@ -9,7 +9,14 @@ import (
 )
 
 // acknowledged returns how many bytes the peer has confirmed, 0 for what is no TCP connection.
-func acknowledged(conn net.Conn) uint64 { return tcpInfo(conn).Bytes_acked }
+func acknowledged(conn net.Conn) (bytes uint64) {
+	_ = control(conn, func(fd uintptr) { // of a closed socket nothing is known
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			bytes = info.Bytes_acked
+		}
+	})
+	return bytes
+}
 
 // InTransit returns how many of the bytes written to conn the peer has not confirmed, 0 for what is no connection of the system. ok is
 // false if conn is closed.
@@ -21,16 +28,6 @@ func InTransit(conn net.Conn) (n int, ok bool) {
 		n, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) // it fails for a socket that is not TCP: its peer has what was written
 	})
 	return n, err == nil
-}
-
-// tcpInfo returns what the system knows of a connection, zeros if that is nothing.
-func tcpInfo(conn net.Conn) (info unix.TCPInfo) {
-	_ = control(conn, func(fd uintptr) { // of a closed socket nothing is known
-		if known, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-			info = *known
-		}
-	})
-	return info
 }
 
 // control calls f with the socket of conn, if it has one.

@@ -103,7 +103,7 @@ func (c *client) Read(p []byte) (int, error) {
 		c.held.Set(headCost * c.head.bytes)
 		if why := c.head.excess(); why != "" {
 			sendProblem(c.Conn, &problem{status: http.StatusRequestHeaderFieldsTooLarge, kind: "too-large", detail: why})
-			stream.Linger(c.Conn) // the client is still sending, and a reset would take the answer from it
+			stream.Linger(c.Conn, stream.LingerTimeout) // the client is still sending, and a reset would take the answer from it
 			_ = c.Conn.Close()
 			return 0, io.EOF
 		}
@@ -171,7 +171,7 @@ func (h *head) excess() string {
 // CloseWrite closes a connection whose client may still be sending. It keeps reading for a moment,
 // so that the client can read its answer.
 func (c *client) CloseWrite() error {
-	stream.Linger(c.Conn)
+	stream.Linger(c.Conn, stream.LingerTimeout)
 	return nil
 }
 

@@ -52,7 +52,7 @@ func (c *conn) Run() {
 	var sender sync.WaitGroup
 	sender.Go(c.sendEvents)
 	c.answerCommands()
-	stream.Linger(c.socket)
+	stream.Linger(c.socket, stream.LingerTimeout)
 	c.Close()
 	sender.Wait()
 }
