@@ -122,15 +122,19 @@ func (l *lab) build(ctx context.Context, chosen []scenario) error {
 	return nil
 }
 
-// goBuild builds a program that this module requires. The workspace would raise the pinned versions of its dependencies.
+// goBuild builds a program that this module requires. The workspace would raise the pinned versions of a server's dependencies.
 func (l *lab) goBuild(ctx context.Context, tool, pkg string) error {
 	if _, built := l.tools[tool]; built {
 		return nil
 	}
 	fmt.Fprintf(os.Stderr, "building %s\n", tool)
+	workspace := "GOWORK=off"
+	if tool == loadTool { // it has the product's loop
+		workspace = "GOWORK=auto"
+	}
 	path := filepath.Join(l.bin(), tool)
 	l.tools[tool] = command{program: path}
-	return runProgram(ctx, "building "+pkg, "env", "GOWORK=off", "go", "build", "-C", l.module, "-o", path, pkg)
+	return runProgram(ctx, "building "+pkg, "env", workspace, "go", "build", "-C", l.module, "-o", path, pkg)
 }
 
 // bin is the directory of the ringraft program. Other programs stay there between runs.

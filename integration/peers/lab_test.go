@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -155,5 +156,13 @@ func TestVersionsAreAskedFor(t *testing.T) {
 	out, err := printedVersion(t.Context(), command{program: "sh"}, "-c", "echo v1; echo more")
 	if err != nil || out != "v1" {
 		t.Errorf("%q, %v; want the first line", out, err)
+	}
+}
+
+func TestTheLoadOnOtherSystemsCanBeBuilt(t *testing.T) {
+	t.Parallel()
+	l := &lab{options: options{module: "."}, tools: map[string]command{ringraft: {program: filepath.Join(t.TempDir(), ringraft)}}}
+	if err := l.goBuild(t.Context(), loadTool, "./load"); err != nil {
+		t.Fatal(err)
 	}
 }
