@@ -39,7 +39,7 @@ func (f *Usage) Use() sizing.GroupUse {
 	return use
 }
 
-// SweepDue reports whether a Sweep would remove something. If so, the leader should propose an
+// SweepDue reports whether a Sweep would remove something. If so, the leader should propose a
 // groupop.Sweep. It judges by group time or clock, whichever is later.
 func (f *Usage) SweepDue(clock int64) bool {
 	f.mu.RLock()

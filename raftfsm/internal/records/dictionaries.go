@@ -177,9 +177,6 @@ type DictionaryStatus struct {
 
 // Statuses describes all dictionaries.
 func (ds *Dictionaries) Statuses() (all []DictionaryStatus) {
-	if len(ds.stored) == 0 {
-		return nil
-	}
 	for _, id := range sortedIDs(ds.stored) {
 		d := ds.stored[id]
 		all = append(all, DictionaryStatus{Dictionary: d.Dictionary, Retired: d.retired, Records: ds.users[id]})

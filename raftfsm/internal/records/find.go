@@ -26,7 +26,7 @@ func (t *Table) BeginSearch(search *lru.Search, slot uint16, key []byte) {
 	search.Begin(t.cache, slot, key)
 }
 
-// Live returns the record at key. Its stamp is 0 if there is none. If the record is expired or flushed, live
+// Live returns the record at key. Its stamp is 0 if there is none. If the record is expired or flushed, Live
 // removes it.
 func (t *Table) Live(key []byte) lru.Ref {
 	r := lru.Ref{Slot: t.hash.SlotOf(key), Key: key}

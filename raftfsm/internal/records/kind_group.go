@@ -15,7 +15,7 @@ import (
 func indexGroupRecord(t *Table, r lru.Ref, sign int64) {
 	switch {
 	case string(r.Key) == clockKey && sign > 0: // it is never removed
-		_, _ = binary.Decode(r.Value, binary.BigEndian, &t.clock.stored) // Clock.Set has encoded it
+		_, _ = binary.Decode(r.Value, binary.BigEndian, &t.clock.stored) // Clock.Store has encoded it
 	case groupop.IsDictionary(r.Key) && len(r.Value) > 0:
 		t.dictionaries.index(r.Key, r.Value, sign)
 	}

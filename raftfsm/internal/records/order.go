@@ -44,7 +44,7 @@ func (o Order) Use(slot uint16, key []byte) {
 	}
 }
 
-// restamp is use for a record that is not counted at the moment.
+// restamp is Use for a record that is not counted at the moment.
 func (o Order) restamp(slot uint16, key []byte) (before lru.Item) {
 	o.table.saving.preserve(slot, key)
 	before, after, _ := o.table.cache.Use(slot, key, o.table.partitions.LFU(key))

@@ -81,7 +81,7 @@ func (s *State) run(o op.Op) op.Result {
 	return s.applyWrite(o)
 }
 
-// ApplyStaged applies the operation of an [txnop.Staged].
+// ApplyStaged applies the operation of a [txnop.Staged].
 func (s *State) ApplyStaged(o op.Write) op.Result {
 	if err := s.records.Owned().Misses(s.records.Hash(), o); err != nil {
 		return op.Fail(err)

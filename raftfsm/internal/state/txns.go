@@ -42,7 +42,7 @@ func (x *txnOps) Prepare(p op.Part) *op.Error {
 	part := txns.NewPart(p) // first, because a removal may move the values of its effects
 	for _, key := range p.Keys {
 		if x.records.Settings().Corrected && x.records.Find(key).Kind == uint8(op.TreeKind) {
-			x.records.Live(key) // removes it if it has expired. Otherwise prolong would bring it back
+			x.records.Live(key) // removes it if it has expired. Otherwise Prolong would bring it back
 		}
 	}
 	return x.admit(part)
