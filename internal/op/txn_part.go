@@ -1,7 +1,6 @@
 package op
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 )
@@ -43,11 +42,6 @@ type Effect struct {
 	Removes bool
 	Amends  bool // the key keeps its value, and gets only the deadline and the protection of Record
 	Record  Record
-}
-
-// Writes reports whether the part, once finished, may change key.
-func (p Part) Writes(key []byte) bool {
-	return slices.ContainsFunc(p.Effects, func(e Effect) bool { return bytes.Equal(e.Key, key) })
 }
 
 // MaxEffects is how many keys and pages a transaction can name.
