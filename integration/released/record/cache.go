@@ -12,7 +12,7 @@ import (
 	"github.com/ringraft/ringraft/rule"
 )
 
-// This file writes what release 1.4.0 does not have.
+// This file writes what a cache has: compressed values, a full group and load leases.
 
 // learningTime is longer than a leader needs to learn a dictionary from a few values.
 const learningTime = 13 * time.Second

@@ -58,10 +58,9 @@ func (c *cluster) start(ctx context.Context, program, name string) {
 	c.http = web[0]
 	var endpoints []string
 	for i, n := range nodes {
-		n.Args = append(n.Args, "--http", web[i])
+		n.Args = append(n.Args, "--http", web[i], "--machine", "machine-"+n.ID)
 		n.Args = append(n.Args, flagsOf(name, n.ID)...)
-		n.Wrapper = []string{"env", "RINGRAFT_MACHINE=machine-" + n.ID} // earlier releases would refuse the flag
-		n.LogFile = c.dir + "-" + n.ID + ".log"                         // all that is in the directory gets recorded
+		n.LogFile = c.dir + "-" + n.ID + ".log" // all that is in the directory gets recorded
 		check(n.Start())
 		c.nodes[n.ID] = n
 		endpoints = append(endpoints, n.Native)

@@ -13,7 +13,7 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 )
 
-// This file writes what release 1.1.0 does not have. Inline collections need no commands of their own.
+// This file writes strings in pages, flushes, and the images of an undo.
 
 // fillPartsAndFlushes writes strings in pages, edits, absolute deadlines, transient keys and a flush.
 func (c *cluster) fillPartsAndFlushes(name string) {

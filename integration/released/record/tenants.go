@@ -7,7 +7,7 @@ import (
 	"github.com/ringraft/ringraft/rule"
 )
 
-// This file writes what release 1.3.1 does not have.
+// This file writes high databases with their rules and users, and named keyspace events.
 
 func (c *cluster) fillTenants(ctx context.Context, name, part string) {
 	check(direct.Of(c.client).SetConfig(ctx, "databases", "1024"))

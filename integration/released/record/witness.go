@@ -12,7 +12,7 @@ import (
 	"github.com/ringraft/ringraft/rule"
 )
 
-// This file writes what release 1.2.0 does not have.
+// This file records a cluster with a witness, and writes counters, messages and long values.
 
 // fillCountersAndMessages writes what fits the small limits of all recorded clusters.
 func (c *cluster) fillCountersAndMessages(ctx context.Context, name, user string) {

@@ -55,18 +55,26 @@ func (s *Service) askBy(serve func(*shard.Node, op.Request, op.Replier), id stri
 // serveOrLookUp asks a node as the connection of a client does.
 func serveOrLookUp(node *shard.Node, req op.Request, reply op.Replier) {
 	l, ok := node.Map().Hash.DecodeLookup(req.AppendTo(nil))
-	if ok && node.Front().LookUp([]op.Lookup{l}, func(_ int, res *op.Result) bool { reply.Reply(*res); return true }) == 1 {
-		return
+	answered := ok && lookUp(node, []op.Lookup{l}, reply)
+	if !answered {
+		node.Front().Serve(req, reply)
 	}
-	node.Front().Serve(req, reply)
+}
+
+// lookUp answers one lookup from the node's memory, if that is possible.
+func lookUp(node *shard.Node, one []op.Lookup, reply op.Replier) (answered bool) {
+	return node.Front().LookUp(one, func(_ int, res *op.Result) bool {
+		reply.Reply(*res)
+		return true
+	}) == 1
 }
 
 // readAsRedisDoes gets the latest as the front for Redis clients does.
 func readAsRedisDoes(node *shard.Node, req op.Request, reply op.Replier) {
 	if get, ok := req.Op.(op.Get); ok {
 		asked := []op.Lookup{{Key: get.Key, Slot: node.Map().Hash.SlotOf(get.Key)}}
-		if node.Front().Refresh(context.Background(), asked) &&
-			node.Front().LookUp(asked, func(_ int, res *op.Result) bool { reply.Reply(*res); return true }) == 1 {
+		answered := node.Front().Refresh(context.Background(), asked) && lookUp(node, asked, reply)
+		if answered {
 			return
 		}
 	}
