@@ -52,17 +52,9 @@ func (c *cluster) readBullMQ(lines *json.Decoder) ([]reading, error) {
 	if err := lines.Decode(&done); err != nil {
 		return nil, fmt.Errorf("waiting for the warm-up: %w", err)
 	}
-	before, err := c.cpuTimes()
+	e, err := c.during(func() error { return lines.Decode(&done) })
 	if err != nil {
-		return nil, err
-	}
-	meanwhile := watchBusy()
-	if err := lines.Decode(&done); err != nil {
 		return nil, fmt.Errorf("waiting for the result: %w", err)
 	}
-	after, err := c.cpuTimes()
-	if err != nil {
-		return nil, err
-	}
-	return append([]reading{{jobsPerS, done.Jobs / done.Seconds, meanwhile()}}, after.since(before).perOperation(c.leader, done.Jobs)...), nil
+	return e.readings(jobsPerS, done.Jobs/done.Seconds, c.leader, done.Jobs), nil
 }

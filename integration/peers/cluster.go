@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,7 +10,10 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"sync/atomic"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 const (
@@ -67,7 +71,7 @@ func (c *cluster) awaitWithin(ctx context.Context, most, between time.Duration, 
 		if err == nil {
 			return nil
 		}
-		if !pause(ctx, between) {
+		if !tasks.Pause(ctx, between) {
 			return errors.Join(fmt.Errorf("waiting: %w: %w", context.Cause(ctx), err), c.lab.lastWords())
 		}
 	}
@@ -158,7 +162,7 @@ func (c *cluster) loadDuring(ctx context.Context, most time.Duration, work func(
 	ctx, stop := context.WithCancelCause(ctx)
 	go func() { // ends with the load
 		defer close(end)
-		pause(ctx, warmup+loadStarts)
+		tasks.Pause(ctx, warmup+loadStarts)
 		failed <- work(ctx)
 	}()
 	r, err := c.loadUntil(ctx, end, most, warmup, args...)
@@ -178,14 +182,16 @@ func (c *cluster) usage() (sum usage, err error) {
 	return sum, nil
 }
 
-// pause waits for d and reports whether ctx goes on.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
+// closedLoop lets each client repeat a step for a period, or until it fails. The steps of all clients are numbered from 1.
+func closedLoop(period time.Duration, clients int, step func(client, number int) error) (steps int, err error) {
+	var begun atomic.Int64
+	end := time.Now().Add(period)
+	failed := make([]error, clients)
+	tasks.InParallel(failed, func(client int, err error) {
+		for err == nil && time.Now().Before(end) {
+			err = step(client, int(begun.Add(1)))
+		}
+		failed[client] = err
+	})
+	return int(begun.Load()), cmp.Or(failed...)
 }

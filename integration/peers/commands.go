@@ -120,27 +120,15 @@ func (c *cluster) flushAndLimit(ctx context.Context, bytes int) error {
 
 // withCommandData stores all that commands read, so that no read misses.
 func withCommandData(start starter) starter {
-	return func(ctx context.Context, l *lab) (*cluster, error) {
-		c, err := start(ctx, l)
-		if err != nil {
-			return nil, err
-		}
-		return c, errors.Join(
-			c.fill(ctx, 0, keySpace, stringKeys()), c.fill(ctx, 0, keySpace, hashFields("read:hash")),
-			c.fill(ctx, 0, 1000, listElements("read:list")), c.fill(ctx, 0, 1000, zsetMembers("read:zset")), c.await(ctx, c.atRest))
-	}
+	start = withData(start, keySpace, stringKeys(), hashFields("read:hash"))
+	return withData(start, 1000, listElements("read:list"), zsetMembers("read:zset"))
 }
 
 // atRest returns nil if no server is busy. Replicas of Redis still work after their primary has answered.
 func (c *cluster) atRest(ctx context.Context) error {
 	const window = 300 * time.Millisecond
-	before, err := c.cpuTimes()
-	if err != nil {
-		return err
-	}
-	pause(ctx, window)
-	after, err := c.cpuTimes()
-	if err == nil && slices.Max(after.since(before)) > window/10 {
+	e, err := c.idleFor(ctx, window)
+	if err == nil && slices.Max(e.cpu) > window/10 {
 		return errors.New("a server is still busy")
 	}
 	return err

@@ -1,8 +1,11 @@
 package main
 
 import (
+	"context"
 	"slices"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // CPU time per operation says what a node can do on a machine of its own. Rates cannot, because all processes share one here.
@@ -74,4 +77,51 @@ func (s cpuSamples) perSecond(period time.Duration) cpuTimes {
 		spent[i] = time.Duration(float64(spent[i]) / last.at.Sub(first.at).Seconds())
 	}
 	return spent
+}
+
+// effort is what the nodes and the machine have spent on some work.
+type effort struct {
+	cpu  cpuTimes
+	took time.Duration
+	busy *busy
+}
+
+// during measures work.
+func (c *cluster) during(work func() error) (effort, error) {
+	before, err := c.cpuTimes()
+	if err != nil {
+		return effort{}, err
+	}
+	meanwhile := watchBusy()
+	begun := time.Now()
+	if err := work(); err != nil {
+		return effort{}, err
+	}
+	e := effort{took: time.Since(begun), busy: meanwhile()}
+	after, err := c.cpuTimes()
+	e.cpu = after.since(before)
+	return e, err
+}
+
+// cores returns how many all nodes together have used.
+func (e effort) cores() float64 { return float64(e.cpu.sum()) / float64(e.took) }
+
+// readings returns a rate, and then the cost of each operation.
+func (e effort) readings(unit string, rate float64, leader int, operations float64) []reading {
+	return append([]reading{{unit, rate, e.busy}}, e.cpu.perOperation(leader, operations)...)
+}
+
+func (t cpuTimes) sum() (sum time.Duration) {
+	for _, spent := range t {
+		sum += spent
+	}
+	return sum
+}
+
+// idleFor measures the nodes while the benchmark sends nothing.
+func (c *cluster) idleFor(ctx context.Context, period time.Duration) (effort, error) {
+	return c.during(func() error {
+		tasks.Pause(ctx, period)
+		return ctx.Err()
+	})
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // A disk that discards deleted files can stall for many seconds after the previous row has removed its data.
@@ -46,7 +48,7 @@ func awaitFastSyncs(ctx context.Context, write func() error) error {
 		if time.Since(start) > slowSync {
 			quietSince = time.Now()
 		}
-		pause(ctx, syncInterval)
+		tasks.Pause(ctx, syncInterval)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

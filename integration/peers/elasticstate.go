@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // This file measures what takes longer the more records there are.
@@ -171,7 +173,7 @@ func (c *cluster) snapshotsWritten(ctx context.Context) error {
 func (c *cluster) awaitSnapshots(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, snapshotsWait)
 	defer cancel()
-	for pause(ctx, snapshotSettle) {
+	for tasks.Pause(ctx, snapshotSettle) {
 		if !slices.ContainsFunc(c.snapshots(), func(path string) bool { return strings.HasSuffix(path, unfinishedEnd) }) {
 			return nil
 		}

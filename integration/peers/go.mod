@@ -10,6 +10,7 @@ tool (
 require (
 	github.com/hibiken/asynq v0.26.0
 	github.com/nats-io/nats.go v1.56.0
+	github.com/prometheus/procfs v0.16.1
 	github.com/redis/go-redis/v9 v9.24.1
 	go.etcd.io/etcd/client/v3 v3.7.5
 	golang.org/x/sys v0.51.0
@@ -51,7 +52,6 @@ require (
 	github.com/prometheus/client_golang v1.23.2 // indirect
 	github.com/prometheus/client_model v0.6.2 // indirect
 	github.com/prometheus/common v0.67.5 // indirect
-	github.com/prometheus/procfs v0.16.1 // indirect
 	github.com/robfig/cron/v3 v3.0.1 // indirect
 	github.com/sirupsen/logrus v1.9.4 // indirect
 	github.com/soheilhy/cmux v0.1.5 // indirect

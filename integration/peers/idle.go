@@ -3,7 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
-	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 func idleness(groups int) []measure {
@@ -12,21 +13,11 @@ func idleness(groups int) []measure {
 
 // idle reads what the nodes use while nobody asks anything.
 func idle(ctx context.Context, c *cluster) ([]reading, error) {
-	pause(ctx, idleSettle)
-	before, err := c.usage()
+	tasks.Pause(ctx, idleSettle)
+	e, err := c.idleFor(ctx, max(c.lab.duration, idleLeast))
 	if err != nil {
 		return nil, err
 	}
-	meanwhile := watchBusy()
-	start := time.Now()
-	pause(ctx, max(c.lab.duration, idleLeast))
-	took, b := time.Since(start), meanwhile()
 	after, err := c.usage()
-	if err != nil {
-		return nil, err
-	}
-	return []reading{
-		{cpu, 100 * float64(after.cpu-before.cpu) / float64(took), b},
-		{memory, float64(after.rss) / 1e6, b},
-	}, ctx.Err()
+	return []reading{{cpu, 100 * e.cores(), e.busy}, {memory, float64(after.rss) / 1e6, e.busy}}, err
 }

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+
 	resp "github.com/ringraft/ringraft/integration/testkit/redis"
 )
 
@@ -121,7 +123,7 @@ func (r *largeRun) measure(ctx context.Context) ([]reading, error) {
 }
 
 // costOfWrites returns the CPU time per write and the disk bytes per written byte, at the leader and at the busiest other node.
-func costOfWrites(before, after []cost, leader, acknowledged int) []reading {
+func costOfWrites(before, after []usage, leader, acknowledged int) []reading {
 	written := float64(acknowledged * (len(writeKey(0)) + writeValue))
 	var times cpuTimes
 	var atLeader, atFollower float64
@@ -139,7 +141,7 @@ func costOfWrites(before, after []cost, leader, acknowledged int) []reading {
 
 // writeToEmpty first lets the disk rest. Deleting the files of the system before can stall it for many seconds.
 func (r *largeRun) writeToEmpty(ctx context.Context) (writes, error) {
-	pause(ctx, r.lab.largeTime/15)
+	tasks.Pause(ctx, r.lab.largeTime/15)
 	list, err := r.writeDuring(ctx, func(ctx context.Context, log *writeLog) error {
 		r.progress.follow(log)
 		return log.pauseUntil(ctx, r.lab.largeTime/10)

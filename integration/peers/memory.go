@@ -4,6 +4,8 @@ import (
 	"context"
 	"strconv"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 const (
@@ -40,7 +42,7 @@ func marginalSize(name string, scale float64, f filling) measure {
 				return nil, err
 			}
 			if c.lab.system != redis && c.lab.system != valkey {
-				pause(ctx, memorySettle)
+				tasks.Pause(ctx, memorySettle)
 			}
 			u, err := c.usage()
 			if err != nil {

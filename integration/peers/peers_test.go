@@ -63,14 +63,10 @@ func TestMeasuresReadWhatTheySay(t *testing.T) {
 
 func TestProcessorsAreReadFromProc(t *testing.T) {
 	t.Parallel()
-	const stat = "cpu  10 0 20 50 10 0 0 10 5 0\ncpu0 1 2 3\n"
-	if p, err := parseProcessors(stat); err != nil || p != (processors{all: 100, idle: 60, stolen: 10}) {
-		t.Errorf("%+v, %v", p, err)
-	}
-	for _, bad := range []string{"", "cpu 1 2", "cpu0" + stat[3:], strings.Replace(stat, "20", "x", 1)} {
-		if _, err := parseProcessors(bad); err == nil {
-			t.Errorf("%q is read", bad)
-		}
+	var w watch
+	w.look()
+	if len(w.looks) != 1 || w.looks[0].spent.all <= w.looks[0].spent.idle+w.looks[0].spent.stolen {
+		t.Errorf("%+v, want a look at processors that have worked", w.looks)
 	}
 }
 
@@ -78,7 +74,7 @@ func TestProcessorsAreReadFromProc(t *testing.T) {
 func TestWatchLooksAtTheMeasurementOnly(t *testing.T) {
 	t.Parallel()
 	start := time.Now()
-	at := func(second int, all, idle, stolen int64) look {
+	at := func(second int, all, idle, stolen float64) look {
 		return look{start.Add(time.Duration(second) * time.Second), processors{all, idle, stolen}}
 	}
 	w := watch{[]look{at(0, 0, 0, 0), at(10, 2000, 0, 2000), at(11, 2200, 100, 2020), at(12, 2400, 100, 2020)}}
@@ -194,17 +190,19 @@ func TestCutsAreSilent(t *testing.T) {
 	}
 }
 
-func TestUsageIsReadFromProc(t *testing.T) {
+func TestUsageIncludesChildrenThatHaveEnded(t *testing.T) {
 	t.Parallel()
-	const stat = "42 (a (b) c) S 1 42 42 0 -1 4194560 1 0 0 0 100 50 30 20 20 0 5 0 1 2 3"
-	u, err := parseUsage(stat, "100 25 10 1 0 5 0")
-	if err != nil || u.cpu != 2*time.Second || u.rss != int64(25*os.Getpagesize()) {
-		t.Errorf("usage %+v, %v", u, err)
+	const script = `sh -c 'i=0; while [ $i -lt 200000 ]; do i=$((i+1)); done'; echo done; exec sleep 600`
+	p, err := startProcess("parent", t.TempDir(), command{program: "sh", args: []string{"-c", script}})
+	if err != nil {
+		t.Fatal(err)
 	}
-	for _, bad := range [][2]string{{"", ""}, {"1 (a) S 2", "1 2"}, {stat, "1"}, {strings.Replace(stat, "100", "x", 1), "1 2"}} {
-		if _, err := parseUsage(bad[0], bad[1]); err == nil {
-			t.Errorf("%q is read", bad)
-		}
+	defer p.Kill()
+	if err := p.AwaitLog(time.Minute, "done"); err != nil {
+		t.Fatal(err)
+	}
+	if u, err := p.usage(); err != nil || u.cpu == 0 {
+		t.Errorf("usage %+v, %v; want the time of the child", u, err)
 	}
 }
 

@@ -1,13 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"sync"
-	"sync/atomic"
-	"time"
 
 	resp "github.com/ringraft/ringraft/integration/testkit/redis"
 )
@@ -38,23 +33,17 @@ func (p pipelines) run(ctx context.Context, c *cluster) ([]reading, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := exchangeFor(c.lab.duration/5, conns, requests, replies); err != nil {
+	exchange := func(client, number int) error { return conns[client].exchange(requests[number%len(requests)], replies) }
+	if _, err := closedLoop(c.lab.duration/5, len(conns), exchange); err != nil {
 		return nil, err
 	}
-	before, err := c.cpuTimes()
-	if err != nil {
-		return nil, err
-	}
-	meanwhile := watchBusy()
-	began := time.Now()
-	answered, err := exchangeFor(c.lab.duration, conns, requests, replies)
-	if err != nil {
-		return nil, err
-	}
+	var answered int
+	e, err := c.during(func() (err error) {
+		answered, err = closedLoop(c.lab.duration, len(conns), exchange)
+		return err
+	})
 	commands := float64(answered * p.depth)
-	rate := reading{opsPerS, commands / time.Since(began).Seconds(), meanwhile()}
-	after, err := c.cpuTimes()
-	return slices.Insert(after.since(before).perOperation(c.leader, commands), 0, rate), err
+	return e.readings(opsPerS, commands/e.took.Seconds(), c.leader, commands), err
 }
 
 // encode returns pipelines with keySpace commands in all, and the number of replies to each.
@@ -86,22 +75,4 @@ func (p pipelines) connect(ctx context.Context, c *cluster) (conns []*respConn, 
 		conns = append(conns, conn)
 	}
 	return conns, nil
-}
-
-// exchangeFor sends the requests in turn. An error reply fails the load.
-func exchangeFor(duration time.Duration, conns []*respConn, requests [][]byte, replies int) (answered int, err error) {
-	var sent atomic.Int64
-	var senders sync.WaitGroup
-	failed := make([]error, len(conns))
-	end := time.Now().Add(duration)
-	for i, conn := range conns {
-		senders.Go(func() {
-			for failed[i] == nil && time.Now().Before(end) {
-				next := int(sent.Add(1)) % len(requests)
-				failed[i] = conn.exchange(requests[next], replies)
-			}
-		})
-	}
-	senders.Wait()
-	return int(sent.Load()), cmp.Or(failed...)
 }

@@ -1,15 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	launcher "github.com/ringraft/ringraft/integration/testkit/cluster"
 )
@@ -81,82 +83,37 @@ func (p *process) lastWords() string {
 	return fmt.Sprintf("%s has ended: %s", p.name, strings.TrimSpace(log[max(0, len(log)-2000):]))
 }
 
+// usage is what a process has spent since its start, and the memory that it has now.
 type usage struct {
-	cpu time.Duration
-	rss int64 // bytes
-}
-
-// usage reads /proc, which Linux has.
-func (p *process) usage() (usage, error) {
-	proc := filepath.Join("/proc", strconv.Itoa(p.Pid()))
-	stat, err := os.ReadFile(filepath.Join(proc, "stat"))
-	if err != nil {
-		return usage{}, fmt.Errorf("reading what %s uses: %w", p.name, err)
-	}
-	memory, err := os.ReadFile(filepath.Join(proc, "statm"))
-	if err != nil {
-		return usage{}, fmt.Errorf("reading what %s uses: %w", p.name, err)
-	}
-	return parseUsage(string(stat), string(memory))
-}
-
-// cost is what a process has spent since its start. It includes the children that have ended.
-type cost struct {
 	cpu  time.Duration
+	rss  int64 // bytes
 	disk int64 // bytes written
 }
 
-// cost also works for a process that has ended, and then includes its shutdown.
-func (p *process) cost() (cost, error) {
-	running, err := p.runningCost()
+// usage reads /proc, which Linux has. The CPU time includes children that have ended: Redis forks to rewrite its log.
+func (p *process) usage() (usage, error) {
+	const tick = 10 * time.Millisecond
+	proc, err := procfs.NewProc(p.Pid())
+	if err != nil {
+		return usage{}, fmt.Errorf("reading what %s uses: %w", p.name, err)
+	}
+	stat, statErr := proc.Stat()
+	io, ioErr := proc.IO()
+	ticks := int(stat.UTime+stat.STime) + stat.CUTime + stat.CSTime
+	return usage{time.Duration(ticks) * tick, int64(stat.ResidentMemory()), int64(io.WriteBytes)}, errors.Join(statErr, ioErr)
+}
+
+// cost is usage for a process that may have ended. It then includes its shutdown.
+func (p *process) cost() (usage, error) {
+	running, err := p.usage()
+	err = cmp.Or(err, p.Signal(syscall.Signal(0))) // the ID of a process that has ended may belong to another one
 	if err == nil {
 		return running, nil
 	}
 	if _, waitErr := p.Wait(stopWait); waitErr != nil { // a large process takes seconds to exit
-		return cost{}, err
+		return usage{}, err
 	}
 	state := p.Cmd.ProcessState
 	blocks := int64(state.SysUsage().(*syscall.Rusage).Oublock) // write_bytes in units of 512
-	return cost{state.UserTime() + state.SystemTime(), 512 * blocks}, nil
-}
-
-func (p *process) runningCost() (cost, error) {
-	err := p.Signal(syscall.Signal(0)) // the ID of a process that has ended may belong to another one
-	if err != nil {
-		return cost{}, err
-	}
-	u, err := p.usage()
-	if err != nil {
-		return cost{}, err
-	}
-	counters, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(p.Pid()), "io"))
-	if err != nil {
-		return cost{}, fmt.Errorf("reading what %s wrote: %w", p.name, err)
-	}
-	_, rest, _ := strings.Cut(string(counters), "\nwrite_bytes:")
-	var disk int64
-	_, err = fmt.Sscan(rest, &disk)
-	if err != nil {
-		return cost{}, fmt.Errorf("/proc has another form: %w", err)
-	}
-	return cost{u.cpu, disk}, nil
-}
-
-// parseUsage reads the files stat and statm of a process. The times are in ticks of 10 ms.
-func parseUsage(stat, statm string) (u usage, err error) {
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // the name may hold anything
-	pages := strings.Fields(statm)
-	if len(fields) < 15 || len(pages) < 2 {
-		return u, fmt.Errorf("/proc has another form: %q, %q", stat, statm)
-	}
-	for _, text := range fields[11:15] { // user and kernel mode, also of children that have ended: Redis forks to rewrite its log
-		ticks, err := strconv.ParseInt(text, 10, 64)
-		if err != nil {
-			return u, fmt.Errorf("/proc has another form: %w", err)
-		}
-		u.cpu += time.Duration(ticks) * 10 * time.Millisecond
-	}
-	resident, err := strconv.ParseInt(pages[1], 10, 64)
-	u.rss = resident * int64(os.Getpagesize())
-	return u, err
+	return usage{cpu: state.UserTime() + state.SystemTime(), disk: 512 * blocks}, nil
 }

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
+
+	launcher "github.com/ringraft/ringraft/integration/testkit/cluster"
 
 	resp "github.com/ringraft/ringraft/integration/testkit/redis"
 )
@@ -29,14 +30,9 @@ func startArchivingWith(ctx context.Context, l *lab, flags ...string) (*cluster,
 		return nil, err
 	}
 	l.undo = append(l.undo, func() { _ = os.RemoveAll(archive) }) // close tries again, and reports it
-	const nodes, ports = 3, 4
-	addresses, err := freeAddresses(nodes * ports)
+	members, err := newMembers(launcher.Localhost, 3, "--resp", "--sentinel")
 	if err != nil {
 		return nil, err
-	}
-	var members []member
-	for own := range slices.Chunk(addresses, ports) {
-		members = append(members, member{tool: ringraft, native: own[0], peer: own[1], resp: own[2], sentinel: own[3]})
 	}
 	flags = append(flags, "--resp-mode", "standalone", "--slots", "redis", "--memory", "1GiB", "--archive", archive)
 	return l.form(ctx, defaultGroups, members, flags...)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 const progressEvery = 10 * time.Second
@@ -51,11 +53,11 @@ func (p *progress) addProcess(node int, started *process) {
 }
 
 // costs returns the sum of each node's processes.
-func (p *progress) costs() ([]cost, error) {
+func (p *progress) costs() ([]usage, error) {
 	p.mu.Lock()
 	nodes := slices.Clone(p.processes)
 	p.mu.Unlock()
-	sums := make([]cost, len(nodes))
+	sums := make([]usage, len(nodes))
 	for i, processes := range nodes {
 		for _, process := range processes {
 			spent, err := process.cost()
@@ -86,7 +88,7 @@ func (p *progress) takeNews() (phases []string, answered writes) {
 func (p *progress) print(ctx context.Context) {
 	diskBefore := make([]int64, len(p.processes))
 	for running := true; running; {
-		running = pause(ctx, progressEvery-time.Since(p.start)%progressEvery)
+		running = tasks.Pause(ctx, progressEvery-time.Since(p.start)%progressEvery)
 		phases, answered := p.takeNews()
 		line := fmt.Sprintf("  %4.0f s, %s: %d writes, %d failed, p99 %.1f ms, longest %.1f ms, MB to disk:",
 			time.Since(p.start).Seconds(), strings.Join(phases, " > "), len(answered), answered.failed(), answered.latency(0.99), answered.latency(1))

@@ -17,13 +17,8 @@ const (
 )
 
 // startRedis starts a server that writes nothing to disk.
-func startRedis(_ context.Context, l *lab) (*cluster, error) {
-	addresses, err := freeAddresses(1)
-	if err != nil {
-		return nil, err
-	}
-	c := &cluster{lab: l, resp: addresses, loader: ringraft, loadArgs: []string{"bench", "--resp", addresses[0]}}
-	return c, c.startServer(addresses[0], "--appendonly", "no")
+func startRedis(ctx context.Context, l *lab) (*cluster, error) {
+	return l.startWithReplicas(ctx, 0, "--appendonly", "no")
 }
 
 // startReplicated starts a server with two replicas, which all sync every write, and

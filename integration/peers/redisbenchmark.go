@@ -53,22 +53,17 @@ func (b benchmark) send(ctx context.Context, c *cluster, requests int) ([]readin
 	tool.args = strings.Fields(fmt.Sprintf("--csv -h %s -p %s -r %d -d %d -c %d -P %d -n %d --dbnum %d %s",
 		host, port, cmp.Or(b.keys, keySpace), valueSize, b.connections, b.pipeline, requests, b.database, b.command))
 	tool.args = append(c.lab.security.benchmarkFlags(), tool.args...)
-	before, err := c.cpuTimes()
-	if err != nil {
-		return nil, err
-	}
-	meanwhile := watchBusy()
-	out, err := outputOf(benchmarkTool, tool.exec(ctx)) // it fails at the first error reply
+	var out []byte
+	e, err := c.during(func() (err error) {
+		out, err = outputOf(benchmarkTool, tool.exec(ctx)) // it fails at the first error reply
+		return err
+	})
 	if err != nil {
 		return nil, errors.Join(err, c.lab.lastWords())
 	}
-	after, err := c.cpuTimes()
-	if err != nil {
-		return nil, err
-	}
 	rate, err := parseRate(string(out))
 	rate = min(rate, 1000*float64(requests)) // it counts whole milliseconds, and prints "inf" for none
-	return append([]reading{{opsPerS, rate, meanwhile()}}, after.since(before).perOperation(c.leader, float64(requests))...), err
+	return e.readings(opsPerS, rate, c.leader, float64(requests)), err
 }
 
 // parseRate finds the requests per second among the warnings and the CSV of redis-benchmark.

@@ -5,9 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
+
+	launcher "github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
 // Ringraft counts as two systems, since its modes have different defaults.
@@ -33,16 +37,13 @@ func startGroups(groups int) starter {
 }
 
 func (l *lab) formNodes(ctx context.Context, nodes, groups int, flags ...string) (*cluster, error) {
-	addresses, err := freeAddresses(4 * nodes)
+	ports := []string{"--resp"}
+	if l.profiles != "" {
+		ports = append(ports, "--admin")
+	}
+	members, err := newMembers(launcher.Localhost, nodes, ports...)
 	if err != nil {
 		return nil, err
-	}
-	var members []member
-	for i := range nodes {
-		members = append(members, member{tool: ringraft, native: addresses[i], peer: addresses[nodes+i], resp: addresses[2*nodes+i]})
-		if l.profiles != "" {
-			members[i].admin = addresses[3*nodes+i]
-		}
 	}
 	if l.system == standalone {
 		flags = append(flags, "--resp-mode", "standalone")
@@ -72,12 +73,28 @@ func startWired(groups int) starter {
 	}
 }
 
-// member is a node to be: the tool that starts it, and where it listens. The last four may be "".
-type member struct{ tool, native, peer, resp, clusterPort, sentinel, admin string }
+// member is a node to be: the tool that starts it, where it listens, and its other ports by their flags.
+type member struct {
+	tool, native, peer string
+	ports              map[string]string
+}
+
+// newMembers returns nodes on a host of the loopback network, with a port for each of the flags.
+func newMembers(host string, nodes int, flags ...string) (members []member, err error) {
+	addresses, err := launcher.FreeAddresses(host, nodes*(2+len(flags)))
+	for own := range slices.Chunk(addresses, 2+len(flags)) {
+		m := member{tool: ringraft, native: own[0], peer: own[1], ports: map[string]string{}}
+		for i, flag := range flags {
+			m.ports[flag] = own[2+i]
+		}
+		members = append(members, m)
+	}
+	return members, err
+}
 
 // form starts the nodes with flags, and waits until their leaders are in place.
 func (l *lab) form(ctx context.Context, groups int, members []member, flags ...string) (*cluster, error) {
-	if groups == defaultGroups && l.system == ringraft && members[0].clusterPort == "" {
+	if groups == defaultGroups && l.system == ringraft && members[0].ports["--resp-cluster"] == "" {
 		groups = 4
 	}
 	var peers, natives, init []string
@@ -101,22 +118,16 @@ func (l *lab) form(ctx context.Context, groups int, members []member, flags ...s
 		if groups != defaultGroups {
 			args = append(args, "--groups", strconv.Itoa(groups))
 		}
-		if m.resp != "" {
-			args = append(args, "--resp", m.resp)
-			c.resp = append(c.resp, m.resp)
-		}
-		if m.clusterPort != "" {
-			args = append(args, "--resp-cluster", m.clusterPort)
-			c.resp = append(c.resp, m.clusterPort)
-		}
-		if m.sentinel != "" {
-			args = append(args, "--sentinel", m.sentinel)
+		for _, flag := range slices.Sorted(maps.Keys(m.ports)) {
+			args = append(args, flag, m.ports[flag])
+			switch flag {
+			case "--resp", "--resp-cluster":
+				c.resp = append(c.resp, m.ports[flag])
+			case "--admin":
+				c.admin = append(c.admin, m.ports[flag])
+			}
 		}
 		args = append(args, l.security.nodeFlags(id)...)
-		if m.admin != "" {
-			args = append(args, "--admin", m.admin)
-			c.admin = append(c.admin, m.admin)
-		}
 		if err := c.start(id, m.tool, append(args, flags...)...); err != nil {
 			return nil, err
 		}

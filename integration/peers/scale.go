@@ -8,9 +8,9 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 
 	goredis "github.com/redis/go-redis/v9"
 
@@ -40,24 +40,22 @@ const (
 func scaleScenarios() (all []scenario) {
 	for _, masters := range []int{3, 12, 50} {
 		all = append(all,
-			scenario{rowScale, ringraft, startClusterPorts(masters), scaleCalls(masters)},
+			scenario{rowScale, ringraft, startSharded(masters, "--resp-cluster"), scaleCalls(masters)},
 			scenario{rowScale, redis, startRedisCluster(masters), scaleCalls(masters)})
 	}
 	return all
 }
 
-// quietAddresses is freeAddresses on another host of the loopback network. Connections of the first nodes would take the ports of later ones.
-func quietAddresses(n int) ([]string, error) { return launcher.FreeAddresses("127.0.0.2", n) }
+// quietHost is another host of the loopback network. On the usual one, connections of the first nodes would take the ports of later ones.
+const quietHost = "127.0.0.2"
 
-func startClusterPorts(nodes int) starter {
+// startSharded starts nodes with one group each, and with a port for each of the flags. A node's plain port precedes its cluster port in
+// cluster.resp.
+func startSharded(nodes int, ports ...string) starter {
 	return func(ctx context.Context, l *lab) (*cluster, error) {
-		addresses, err := quietAddresses(3 * nodes)
+		members, err := newMembers(quietHost, nodes, ports...)
 		if err != nil {
 			return nil, err
-		}
-		var members []member
-		for i := range nodes {
-			members = append(members, member{tool: ringraft, native: addresses[i], peer: addresses[nodes+i], clusterPort: addresses[2*nodes+i]})
 		}
 		return l.form(ctx, nodes, members)
 	}
@@ -66,7 +64,7 @@ func startClusterPorts(nodes int) starter {
 func startRedisCluster(masters int) starter {
 	return func(ctx context.Context, l *lab) (*cluster, error) {
 		processes := 3 * masters
-		addresses, err := quietAddresses(2 * processes)
+		addresses, err := launcher.FreeAddresses(quietHost, 2*processes)
 		if err != nil {
 			return nil, err
 		}
@@ -181,47 +179,30 @@ func (load clusterLoad) measure(ctx context.Context, c *cluster) ([]reading, err
 		return nil, err
 	}
 	period := max(c.lab.duration, scaleTime)
-	pause(ctx, idleSettle)
-	idle, idleErr := c.coresDuring(func() { pause(ctx, period) })
+	tasks.Pause(ctx, idleSettle)
+	idle, idleErr := c.idleFor(ctx, period)
 	_, warmupErr := load.repeat(ctx, client, keys, time.Second)
-	var rate float64
-	var loadErr error
-	meanwhile := watchBusy()
-	loaded, err := c.coresDuring(func() { rate, loadErr = load.repeat(ctx, client, keys, period) })
+	var calls int
+	loaded, err := c.during(func() (err error) {
+		calls, err = load.repeat(ctx, client, keys, period)
+		return err
+	})
+	rate := float64(calls) / loaded.took.Seconds()
 	return []reading{
-		{opsPerS, rate, meanwhile()},
-		{unit: totalCPU, value: 1e6 * loaded / rate},
-		{unit: activeCPU, value: 1e6 * (loaded - idle) / rate},
-		{unit: idleCPU, value: 100 * idle},
-	}, errors.Join(idleErr, warmupErr, loadErr, err)
+		{opsPerS, rate, loaded.busy},
+		{unit: totalCPU, value: 1e6 * loaded.cores() / rate},
+		{unit: activeCPU, value: 1e6 * (loaded.cores() - idle.cores()) / rate},
+		{unit: idleCPU, value: 100 * idle.cores()},
+	}, errors.Join(idleErr, warmupErr, err)
 }
 
-// repeat runs a closed loop, and returns its calls per second.
-func (load clusterLoad) repeat(ctx context.Context, client goredis.Cmdable, keys []string, period time.Duration) (float64, error) {
+// repeat runs a closed loop, and returns the number of its calls.
+func (load clusterLoad) repeat(ctx context.Context, client goredis.Cmdable, keys []string, period time.Duration) (int, error) {
 	begun := time.Now()
-	var calls atomic.Int64
-	var callers sync.WaitGroup
-	errs := make([]error, scaleCallers)
-	for i := range errs {
-		callers.Go(func() {
-			for errs[i] == nil && time.Since(begun) < period {
-				number := calls.Add(1)
-				if load.rate > 0 {
-					pause(ctx, time.Duration(number)*time.Second/time.Duration(load.rate)-time.Since(begun))
-				}
-				errs[i] = load.call(ctx, client, keys[rand.N(len(keys))])
-			}
-		})
-	}
-	callers.Wait()
-	return float64(calls.Load()) / time.Since(begun).Seconds(), errors.Join(errs...)
-}
-
-// coresDuring returns how many cores all nodes together use while work runs.
-func (c *cluster) coresDuring(work func()) (float64, error) {
-	before, beforeErr := c.usage()
-	begun := time.Now()
-	work()
-	after, afterErr := c.usage()
-	return float64(after.cpu-before.cpu) / float64(time.Since(begun)), errors.Join(beforeErr, afterErr)
+	return closedLoop(period, scaleCallers, func(_, number int) error {
+		if load.rate > 0 {
+			tasks.Pause(ctx, time.Duration(number)*time.Second/time.Duration(load.rate)-time.Since(begun))
+		}
+		return load.call(ctx, client, keys[rand.N(len(keys))])
+	})
 }

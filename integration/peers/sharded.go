@@ -28,7 +28,7 @@ const (
 func shardedScenarios() (all []scenario) {
 	for _, nodes := range []int{6, 12} {
 		all = append(all,
-			scenario{rowSharded, ringraft, startSharded(nodes), throughputs(nodes, plainAccess, clusterAccess, goAccess)},
+			scenario{rowSharded, ringraft, startSharded(nodes, "--resp", "--resp-cluster"), throughputs(nodes, plainAccess, clusterAccess, goAccess)},
 			scenario{rowSharded, redis, startWithoutRewrites, throughputs(nodes, plainAccess)},
 			scenario{rowSharded, redis, startRedisCluster(nodes), throughputs(nodes, clusterAccess)})
 	}
@@ -36,24 +36,8 @@ func shardedScenarios() (all []scenario) {
 		scenario{rowLatency, standalone, startDefault, highestRates(3, plainAccess, goAccess)},
 		scenario{rowLatency, ringraft, startDefault, highestRates(3, plainAccess, goAccess)},
 		scenario{rowLatency, redis, startWithoutRewrites, highestRates(3, plainAccess)},
-		scenario{rowLatency, ringraft, startSharded(6), highestRates(6, plainAccess, clusterAccess, goAccess)},
+		scenario{rowLatency, ringraft, startSharded(6, "--resp", "--resp-cluster"), highestRates(6, plainAccess, clusterAccess, goAccess)},
 		scenario{rowLatency, redis, startRedisCluster(6), highestRates(6, clusterAccess)})
-}
-
-// startSharded starts nodes with one group each. Their plain and cluster ports alternate in cluster.resp.
-func startSharded(nodes int) starter {
-	return func(ctx context.Context, l *lab) (*cluster, error) {
-		addresses, err := quietAddresses(4 * nodes)
-		if err != nil {
-			return nil, err
-		}
-		var members []member
-		for i := range nodes {
-			own := addresses[4*i:]
-			members = append(members, member{tool: ringraft, native: own[0], peer: own[1], resp: own[2], clusterPort: own[3]})
-		}
-		return l.form(ctx, nodes, members)
-	}
 }
 
 func (a access) load(ctx context.Context, c *cluster, flags string) (loadResult, error) {
@@ -82,11 +66,7 @@ func throughputs(nodes int, clients ...access) (cases []measure) {
 func (a access) throughput(name, flags string) measure {
 	return measure{name, []string{opsPerS, totalCPU}, func(ctx context.Context, c *cluster) ([]reading, error) {
 		r, err := a.load(ctx, c, flags)
-		var micros float64
-		for _, spent := range r.cpu {
-			micros += float64(spent.Microseconds())
-		}
-		return []reading{r.read(opsPerS, r.OpsPerS), {unit: totalCPU, value: micros / r.OpsPerS}}, err
+		return []reading{r.read(opsPerS, r.OpsPerS), {unit: totalCPU, value: float64(r.cpu.sum().Microseconds()) / r.OpsPerS}}, err
 	}}
 }
 

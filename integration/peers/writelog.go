@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/sys/tasks"
+
 	resp "github.com/ringraft/ringraft/integration/testkit/redis"
 )
 
@@ -78,7 +80,7 @@ func (c *cluster) writeDuring(ctx context.Context, work func(context.Context, *w
 func (l *writeLog) elapsed() time.Duration { return time.Since(l.start) }
 
 func (l *writeLog) pauseUntil(ctx context.Context, at time.Duration) error {
-	pause(ctx, at-l.elapsed())
+	tasks.Pause(ctx, at-l.elapsed())
 	return ctx.Err()
 }
 
