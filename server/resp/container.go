@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/server/resp/internal/admin"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
@@ -12,8 +13,7 @@ import (
 // subcommand is a row in the table of a command with subcommands, for example CLIENT.
 type subcommand struct {
 	command.Spec
-	barrier bool // whatever the class of its container is
-	serve   handler
+	serve handler
 }
 
 // serveSubcommand serves a command whose first argument is the name of a subcommand.
@@ -21,6 +21,10 @@ func serveSubcommand(c *conn, q command.Request, r *wire.Reply) error {
 	serve, why := c.server.rowOf(q).subcommand(q)
 	if why != "" {
 		return why
+	}
+	u := c.session.User()
+	if q.Is(command.ForAdmins) && !u.MayAll() && !(q.In("admin") && q.AllowedBy(u.Commands())) {
+		return wire.NoPermission(access.Admin)
 	}
 	return serve(c, q, r)
 }
@@ -57,7 +61,7 @@ func ofAdmin(serve admin.Handler) handler {
 
 func adminSubcommands(rows []admin.Subcommand) (list []subcommand) {
 	for _, sub := range rows {
-		list = append(list, subcommand{sub.Spec, sub.Barrier, ofAdmin(sub.Serve)})
+		list = append(list, subcommand{sub.Spec, ofAdmin(sub.Serve)})
 	}
 	return list
 }

@@ -17,9 +17,9 @@ import (
 func pauseCommands() []subcommand {
 	return []subcommand{
 		{Name: "pause", Arity: -3, ACL: "admin dangerous", Summary: "Holds back writes, or all commands, at all nodes.",
-			Traits: command.StartsPause, barrier: true, serve: forAdmins(clientPause)},
+			Traits: command.StartsPause | command.ForAdmins | command.Barrier, serve: clientPause},
 		{Name: "unpause", Arity: 2, ACL: "admin dangerous", Summary: "Ends CLIENT PAUSE.",
-			Traits: command.EndsPause, barrier: true, serve: forAdmins(clientUnpause)},
+			Traits: command.EndsPause | command.ForAdmins | command.Barrier, serve: clientUnpause},
 	}
 }
 

@@ -76,10 +76,7 @@ func catalogOf(table []*row) *command.Catalog {
 func (s *Server) rowOf(q command.Request) *row { return s.table[q.ID] }
 
 func (r *row) classOf(q command.Request) pipeline.Class {
-	if r.subcommands == nil {
-		return r.class
-	}
-	if i := q.SubcommandIndex(); i >= 0 && r.subcommands[i].barrier {
+	if r.subcommands != nil && q.Is(command.Barrier) {
 		return pipeline.Barrier
 	}
 	return r.class

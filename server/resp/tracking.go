@@ -18,7 +18,7 @@ import (
 func trackingCommands() []subcommand {
 	return []subcommand{
 		{Name: "tracking", Arity: -3, Summary: "Turns on or off the invalidations for a client's cache.",
-			Traits: command.SetsTracking, barrier: true, serve: clientTracking},
+			Traits: command.SetsTracking | command.Barrier, serve: clientTracking},
 		{Name: "caching", Arity: 3, Summary: "Says whether the reads of the next command are tracked.", serve: clientCaching},
 		{Name: "getredir", Arity: 2, Summary: "Shows which connection gets this one's invalidations.", serve: clientRedirection},
 		{Name: "trackinginfo", Arity: 2, Summary: "Shows the options of CLIENT TRACKING.", serve: clientTrackingInfo},

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
-	"github.com/ringraft/ringraft/server/resp/internal/admin"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/session"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
@@ -95,15 +94,6 @@ func deniedObject(q command.Request, u *access.User) (reason, object string) {
 	}
 	key, _ := q.RefusedKey(u)
 	return "key", string(key)
-}
-
-func forAdmins(serve handler) handler {
-	return func(c *conn, q command.Request, r *wire.Reply) error {
-		if err := admin.Require(c.session.User(), q); err != nil {
-			return err
-		}
-		return serve(c, q, r)
-	}
 }
 
 // auth is [name] secret. As long as the cluster has no users, the user default needs none.

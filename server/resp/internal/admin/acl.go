@@ -232,11 +232,11 @@ func ACLCommands() []Subcommand {
 		{Name: "users", Arity: 2, ACL: "admin dangerous", Summary: "Lists the names of all users.",
 			Traits: command.GrantsAdmin, Serve: aclList(func(a access.Account) string { return a.Name })},
 		{Name: "save", Arity: 2, ACL: "admin dangerous", Summary: "Writes all users to the ACL file.",
-			Tips: "request_policy:all_nodes response_policy:all_succeeded", Serve: forAdmins(aclSave)},
+			Traits: command.ForAdmins, Tips: "request_policy:all_nodes response_policy:all_succeeded", Serve: aclSave},
 		{Name: "load", Arity: 2, ACL: "admin dangerous", Summary: "Replaces all users by those in the ACL file.",
 			Traits: command.Lasting | command.GrantsAdmin, Serve: aclLoad},
 		{Name: "dryrun", Arity: -4, ACL: "admin dangerous", Summary: "Checks whether a user could run a command.",
 			Traits: command.GrantsAdmin, Serve: aclDryRun},
-		{Name: "log", Arity: -2, ACL: "admin dangerous", Summary: "Shows or clears this node's recent refusals.", Serve: forAdmins(aclLog)},
+		{Name: "log", Arity: -2, ACL: "admin dangerous", Summary: "Shows or clears this node's recent refusals.", Traits: command.ForAdmins, Serve: aclLog},
 	}
 }

@@ -155,8 +155,7 @@ type Handler func(c *Client, q command.Request, r *wire.Reply) error
 // Subcommand is a row in the table of a container, such as CLIENT.
 type Subcommand struct {
 	command.Spec
-	Barrier bool // whatever the class of its container is, see pipeline.Barrier
-	Serve   Handler
+	Serve Handler
 }
 
 // UserName returns the name of the connection's user, as Redis has it.
@@ -180,21 +179,4 @@ func (c *Client) do(ctx context.Context, o op.Op) op.Result {
 		return op.Fail(op.Unavailable(wire.Overdue))
 	}
 	return c.Server.Cluster.Do(ctx, o, c.Session.Options)
-}
-
-// Require refuses a subcommand, unless the user may do everything, or has rules that allow it as one of the category admin.
-func Require(u *access.User, q command.Request) error {
-	if u.MayAll() || q.In("admin") && q.AllowedBy(u.Commands()) {
-		return nil
-	}
-	return wire.NoPermission(access.Admin)
-}
-
-func forAdmins(serve Handler) Handler {
-	return func(c *Client, q command.Request, r *wire.Reply) error {
-		if err := Require(c.Session.User(), q); err != nil {
-			return err
-		}
-		return serve(c, q, r)
-	}
 }

@@ -33,15 +33,15 @@ func ClientCommands() []Subcommand {
 		{Name: "capa", Arity: -3, Summary: "Accepts the capabilities that a client announces.", Serve: clientCapabilities},
 		{Name: "info", Arity: 2, Summary: "Describes this connection.", Tips: "nondeterministic_output", Serve: clientInfo},
 		{Name: "list", Arity: -2, ACL: "admin dangerous", Summary: "Describes the connections to this node.",
-			Traits: command.ForTenants, Tips: "nondeterministic_output", Barrier: true, Serve: forAdmins(clientList)},
+			Traits: command.ForTenants | command.ForAdmins | command.Barrier, Tips: "nondeterministic_output", Serve: clientList},
 		{Name: "kill", Arity: -3, ACL: "admin dangerous", Summary: "Closes the connections that match.",
-			Traits: command.ForTenants, Barrier: true, Serve: forAdmins(clientKill)},
+			Traits: command.ForTenants | command.ForAdmins | command.Barrier, Serve: clientKill},
 		{Name: "reply", Arity: 3, Summary: "Turns the replies to this connection on or off.", Serve: clientReply},
 		{Name: "unblock", Arity: -3, ACL: "admin dangerous", Summary: "Ends the wait of a blocked connection.",
-			Traits: command.ForTenants, Barrier: true, Serve: forAdmins(clientUnblock)},
+			Traits: command.ForTenants | command.ForAdmins | command.Barrier, Serve: clientUnblock},
 		{Name: "no-evict", Arity: 3, ACL: "admin dangerous", Summary: "Accepts ON or OFF, and changes nothing.",
 			Traits: command.ForTenants, Serve: clientSwitch},
-		{Name: "no-touch", Arity: 3, Summary: "Says whether this connection's reads count for eviction.", Barrier: true, Serve: clientNoTouch},
+		{Name: "no-touch", Arity: 3, Summary: "Says whether this connection's reads count for eviction.", Traits: command.Barrier, Serve: clientNoTouch},
 	}
 }
 

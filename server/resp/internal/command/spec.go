@@ -135,7 +135,7 @@ const (
 )
 
 // Traits are the properties in which the subcommands of a container can differ. See [Request.Is].
-type Traits uint8
+type Traits uint16
 
 // The traits.
 const (
@@ -146,6 +146,8 @@ const (
 	StartsPause                     // it waits for all running commits, so it cannot be part of one
 	EndsPause                       // it runs although all clients are paused
 	SetsTracking                    // it turns the tracking of keys on or off
+	ForAdmins                       // its user must have all rights, or rules that allow it as one of the category admin
+	Barrier                         // it is a pipeline.Barrier, whatever the class of its container is
 )
 
 // Program says what the first argument of a command with the flag Script is.
