@@ -245,7 +245,7 @@ func (c *conn) tellNodes(list ...pubsub.Message) []pubsub.Answer {
 	if c.session.ClusterPort {
 		return c.server.hub.Deliver(list)
 	}
-	ctx, cancel := c.limited()
+	ctx, cancel := c.session.Time.Usual()
 	defer cancel()
 	return c.server.hub.Send(ctx, list...)
 }

@@ -23,7 +23,7 @@ func connectionCommands() []row {
 			Flags: command.Fast | command.WhileSubscribed | command.Stateless | command.PassesSubscribes,
 			Tips:  "request_policy:all_shards response_policy:all_succeeded", class: pipeline.Local, serve: ping},
 		{Name: "echo", Arity: 2, ACL: "connection", Summary: "Replies with its argument.",
-			Flags: command.Loading | command.Stale | command.Fast | command.Stateless, class: pipeline.Local, serve: echo, serveRemote: remoteEcho},
+			Flags: command.Loading | command.Stale | command.Fast | command.Stateless, class: pipeline.Local, serveAnywhere: echo},
 		{Name: "quit", Arity: -1, Summary: "Replies with OK, and hangs up.",
 			Flags: ofConnection | command.NotQueued | command.NoAuth | command.WhileSubscribed | command.NeedsNoUsers, class: pipeline.Local, serve: quit},
 		{Name: "reset", Arity: 1, Summary: "Puts the connection back into the state of a new one.",
@@ -70,7 +70,7 @@ func ping(c *conn, q command.Request, r *wire.Reply) error {
 	return nil
 }
 
-func echo(_ *conn, q command.Request, r *wire.Reply) error {
+func echo(_ *Server, q command.Request, r *wire.Reply) error {
 	r.Bulk(q.Args[0])
 	return nil
 }
@@ -192,9 +192,7 @@ func setWriteOrder(c *conn, q command.Request, r *wire.Reply) error {
 }
 
 // timeNow is the command TIME.
-func timeNow(c *conn, _ command.Request, r *wire.Reply) error { return c.server.replyTime(r) }
-
-func (s *Server) replyTime(r *wire.Reply) error {
+func timeNow(s *Server, _ command.Request, r *wire.Reply) error {
 	now := s.cfg.Cluster.Now()
 	r.Array(2)
 	r.Text(strconv.FormatInt(now.Unix(), 10))

@@ -53,15 +53,12 @@ func (c *remoteClient) NewReply(proto int) wire.Reply {
 }
 
 func (c *remoteClient) Serve(q command.Request, r *wire.Reply) error {
-	if serve := c.server.rowOf(q).serveRemote; serve != nil {
+	if serve := c.server.rowOf(q).serveAnywhere; serve != nil {
 		return serve(c.server, q, r)
 	}
 	c.lacks = true
 	return errNoConnection
 }
-
-func remoteTime(s *Server, _ command.Request, r *wire.Reply) error { return s.replyTime(r) }
-func remoteEcho(_ *Server, q command.Request, r *wire.Reply) error { return echo(nil, q, r) }
 
 func (c *remoteClient) Receivers(ctx context.Context, shard bool, channel []byte) int64 {
 	return c.server.hub.Send(ctx, pubsub.Message{Kind: pubsub.CountReceivers, Shard: shard, Channel: channel})[0].Count

@@ -36,7 +36,7 @@ func scriptFlush(c *conn, q command.Request, r *wire.Reply) error {
 	if !command.IsFlushMode(q.Args[1:]) {
 		return wire.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
-	ctx, cancel := c.limited()
+	ctx, cancel := c.session.Time.Usual()
 	defer cancel()
 	c.server.scripts.Flush(ctx)
 	r.OK()
@@ -54,7 +54,7 @@ func scriptKill(c *conn, _ command.Request, r *wire.Reply) error {
 }
 
 func scriptLoad(c *conn, q command.Request, r *wire.Reply) error {
-	ctx, cancel := c.limited()
+	ctx, cancel := c.session.Time.Usual()
 	defer cancel()
 	s, err := c.server.scripts.Load(ctx, string(q.Args[1]), c.session.User())
 	if err == nil {

@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -17,9 +16,9 @@ type row struct {
 	class       pipeline.Class // the rows of package command are Data, and others a Barrier unless they say otherwise
 	serve       handler        // nil if Op and Run are enough
 	subcommands []subcommand   // of a container, such as CLIENT. Unless serve is set, it calls them
-	// serveRemote runs the command in a job that another node has forwarded. Without it, a command that needs serve sends the job back.
-	serveRemote func(s *Server, q command.Request, r *wire.Reply) error
-	unsupported bool // serve only says so
+	// serveAnywhere takes the place of serve if the command needs no connection. So it also runs in a job that another node has forwarded.
+	serveAnywhere func(s *Server, q command.Request, r *wire.Reply) error
+	unsupported   bool // serve only says so
 }
 
 // handler runs a command that needs the connection, and writes its reply.
@@ -60,6 +59,9 @@ func commandTable() []*row {
 		if r.subcommands != nil && r.serve == nil {
 			r.serve = serveSubcommand
 		}
+		if r.serveAnywhere != nil {
+			r.serve = func(c *conn, q command.Request, reply *wire.Reply) error { return r.serveAnywhere(c.server, q, reply) }
+		}
 		byName[r.Name] = &r
 	}
 	return slices.SortedFunc(maps.Values(byName), func(a, b *row) int { return strings.Compare(a.Name, b.Name) })
@@ -81,6 +83,3 @@ func (r *row) classOf(q command.Request) pipeline.Class {
 	}
 	return r.class
 }
-
-// limited returns the context of a command. It ends with the command's time limit, and when the client leaves.
-func (c *conn) limited() (context.Context, context.CancelFunc) { return c.session.Time.Usual() }

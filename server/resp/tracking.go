@@ -53,7 +53,7 @@ func clientTracking(c *conn, q command.Request, r *wire.Reply) error {
 	}
 	c.server.tracked.Set(c.session.Tracking, o)
 	c.session.Relabel(func(l *session.Label) { showTracking(l, o) })
-	ctx, cancel := c.limited()
+	ctx, cancel := c.session.Time.Usual()
 	defer cancel()
 	c.server.tracked.AwaitFeeds(ctx) // if a group has no leader, the client is told at once to drop what it reads there
 	c.server.tracked.Confirm(c.session.Tracking)
