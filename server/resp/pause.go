@@ -76,17 +76,12 @@ func parsePause(args [][]byte) (pause.Change, error) {
 	default:
 		return change, wire.Error("ERR CLIENT PAUSE mode must be WRITE or ALL")
 	}
-	ms, ok := number.ParseInteger(args[1])
-	switch {
-	case !ok:
-		return change, wire.Error("ERR timeout is not an integer or out of range")
-	case ms < 0:
-		return change, wire.Error("ERR timeout is negative")
-	case ms > math.MaxInt64-time.Now().UnixMilli():
+	if ms, _ := number.ParseInteger(args[1]); ms > math.MaxInt64-time.Now().UnixMilli() {
 		return change, wire.Error("ERR timeout is out of range")
 	}
-	change.Length = time.Duration(min(ms, command.ForEver.Milliseconds())) * time.Millisecond
-	return change, nil
+	length, err := command.ParseMilliseconds(args[1])
+	change.Length = length
+	return change, err
 }
 
 // awaitPause waits for the end of the present pause. It returns false if the connection ends first. Its commands then never run.

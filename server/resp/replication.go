@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -154,7 +155,7 @@ func waitAOF(c *conn, q command.Request, r *wire.Reply) error {
 
 // waitWithoutAOF answers as a Redis without an append-only file. It does not wait, since no replica will confirm a sync.
 func waitWithoutAOF(local int64, timeoutArg []byte, r *wire.Reply) error {
-	if _, err := parseWaitTimeout(timeoutArg); err != nil {
+	if _, err := command.ParseMilliseconds(timeoutArg); err != nil {
 		return err
 	}
 	if local > 0 {
@@ -168,7 +169,7 @@ func waitWithoutAOF(local int64, timeoutArg []byte, r *wire.Reply) error {
 
 // awaitReplicas returns the number of replicas that have the connection's writes.
 func awaitReplicas(c *conn, wanted int64, timeoutArg []byte) (int64, error) {
-	timeout, err := parseWaitTimeout(timeoutArg)
+	timeout, err := command.ParseMilliseconds(timeoutArg)
 	if err != nil {
 		return 0, err
 	}
@@ -177,7 +178,7 @@ func awaitReplicas(c *conn, wanted int64, timeoutArg []byte) (int64, error) {
 	if inTransaction || wanted <= int64(copies.Acknowledging()) {
 		return int64(copies.Await(c.ctx, 0, c.session.Options.Seen.Newest)), nil
 	}
-	ctx, cancel := c.session.Time.ForWait(timeout)
+	ctx, cancel := c.session.Time.ForWait(cmp.Or(timeout, command.ForEver))
 	defer cancel()
 	ctx, dismiss := context.WithCancel(ctx)
 	defer dismiss()
@@ -192,19 +193,6 @@ func awaitReplicas(c *conn, wanted int64, timeoutArg []byte) (int64, error) {
 		return 0, pipeline.ErrDismissed
 	}
 	return count, nil
-}
-
-func parseWaitTimeout(arg []byte) (time.Duration, error) {
-	ms, ok := number.ParseInteger(arg)
-	switch {
-	case !ok:
-		return 0, wire.Error("ERR timeout is not an integer or out of range")
-	case ms < 0:
-		return 0, wire.Error("ERR timeout is negative")
-	case ms == 0 || ms > command.ForEver.Milliseconds():
-		return command.ForEver, nil
-	}
-	return time.Duration(ms) * time.Millisecond, nil
 }
 
 // checkReplicas refuses a write while fewer other nodes are reachable than min-replicas-to-write asks for.

@@ -164,3 +164,15 @@ func runPop(t *Tx, q Request, r *wire.Reply) error {
 	}
 	return err
 }
+
+// ParseMilliseconds reads the timeout of XREAD, WAIT or CLIENT PAUSE. It is at most ForEver.
+func ParseMilliseconds(arg []byte) (time.Duration, error) {
+	ms, ok := number.ParseInteger(arg)
+	switch {
+	case !ok:
+		return 0, wire.Error("ERR timeout is not an integer or out of range")
+	case ms < 0:
+		return 0, wire.Error("ERR timeout is negative")
+	}
+	return time.Duration(min(ms, ForEver.Milliseconds())) * time.Millisecond, nil
+}

@@ -239,14 +239,11 @@ func parseStreams(name string, args [][]byte) (q StreamsRead, err error) {
 		switch option := strings.ToLower(string(args[i])); {
 		case option == "block" && more > 0:
 			i++
-			ms, ok := number.ParseInteger(args[i])
-			switch {
-			case !ok:
-				return q, wire.Error("ERR timeout is not an integer or out of range")
-			case ms < 0:
-				return q, wire.Error("ERR timeout is negative")
+			q.Timeout, err = ParseMilliseconds(args[i])
+			if err != nil {
+				return q, err
 			}
-			q.Waits, q.Timeout = true, time.Duration(min(ms, int64(ForEver/time.Millisecond)))*time.Millisecond
+			q.Waits = true
 		case option == "count" && more > 0:
 			i++
 			if _, ok := number.ParseInteger(args[i]); !ok {
