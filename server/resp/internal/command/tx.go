@@ -122,7 +122,7 @@ func (t *Tx) call(q Request, r *wire.Reply) {
 
 // ExecuteAll runs the commands between MULTI and EXEC. If one fails where it would not in Redis, all fail, unless what they have done is
 // lasting. failures has the errors among the replies, by their positions.
-func (t *Tx) ExecuteAll(queue []Request, lasting bool, r *wire.Reply) (failures map[int]error, err error) {
+func (t *Tx) ExecuteAll(queue []Request, lasting bool, r *wire.Reply) (failures map[int]wire.Error, err error) {
 	r.Array(len(queue))
 	for i, q := range queue {
 		start := len(r.B)
@@ -138,10 +138,9 @@ func (t *Tx) ExecuteAll(queue []Request, lasting bool, r *wire.Reply) (failures 
 		default:
 			return nil, Discarded(strings.TrimPrefix(t.unable.Error(), "ERR "))
 		}
-		reply := wire.Reply{B: r.B[min(start, len(r.B)):]}
-		if failure := reply.Failed(); failure != nil {
+		if failure, failed := wire.FailureOf(r.B[min(start, len(r.B)):]).(wire.Error); failed {
 			if failures == nil {
-				failures = map[int]error{}
+				failures = map[int]wire.Error{}
 			}
 			failures[i] = failure
 		}

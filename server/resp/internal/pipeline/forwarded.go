@@ -63,13 +63,13 @@ type jobAnswer struct {
 }
 
 type unitResult struct {
-	Reply    []byte         `codec:"reply"`
-	Hits     int32          `codec:"hits,omitempty"`
-	Misses   int32          `codec:"misses,omitempty"`
-	Failures map[int]string `codec:"failures,omitempty"` // see session.Transaction
-	Unserved [][]byte       `codec:"unserved,omitempty"` // see unitRun
-	Written  [][]byte       `codec:"written,omitempty"`
-	Channels []exec.Channel `codec:"channels,omitempty"`
+	Reply    []byte             `codec:"reply"`
+	Hits     int32              `codec:"hits,omitempty"`
+	Misses   int32              `codec:"misses,omitempty"`
+	Failures map[int]wire.Error `codec:"failures,omitempty"` // see session.Transaction
+	Unserved [][]byte           `codec:"unserved,omitempty"` // see unitRun
+	Written  [][]byte           `codec:"written,omitempty"`
+	Channels []exec.Channel     `codec:"channels,omitempty"`
 }
 
 func forwardedUnitOf(u *unit) forwardedUnit {
@@ -109,21 +109,6 @@ func (f *Front) unitOf(forwarded forwardedUnit) (u *unit, ok bool) {
 		return nil, false
 	}
 	return u, true
-}
-
-func (r *unitResult) setFailures(failures map[int]error) {
-	r.Failures = make(map[int]string, len(failures))
-	for position, err := range failures {
-		r.Failures[position] = err.Error()
-	}
-}
-
-func (r *unitResult) failures() map[int]error {
-	failures := make(map[int]error, len(r.Failures))
-	for position, text := range r.Failures {
-		failures[position] = wire.Error(text)
-	}
-	return failures
 }
 
 func (r *unitResult) appendTo(results []byte) []byte {

@@ -56,7 +56,7 @@ func (p *Pipeline) withFirstGroup(members []*unit) []*unit {
 
 // noteReply halts the pipeline, or the group of a unit, if that has failed because of the state of the cluster.
 func (p *Pipeline) noteReply(u *unit) {
-	err := failureOf(u.reply)
+	err := wire.FailureOf(u.reply)
 	if err == nil || !halts(err) {
 		return
 	}
@@ -65,14 +65,14 @@ func (p *Pipeline) noteReply(u *unit) {
 	}
 	group := p.independentGroup(u)
 	if group == 0 {
-		p.halt.noteReply(u)
+		p.halt.noteFailure(u, err)
 		return
 	}
 	if p.groupHalts == nil {
 		p.groupHalts = map[uint64]halt{}
 	}
 	h := p.groupHalts[group]
-	h.noteReply(u)
+	h.noteFailure(u, err)
 	p.groupHalts[group] = h
 }
 

@@ -25,13 +25,9 @@ func halts(err error) bool { return wire.IsOutage(err) || isLoading(err) }
 
 func isLoading(err error) bool { return strings.HasPrefix(err.Error(), "LOADING ") }
 
-// noteReply halts the pipeline if a unit has failed because of the state of the cluster.
-func (h *halt) noteReply(u *unit) {
-	err := failureOf(u.reply)
-	if err == nil || !halts(err) {
-		return
-	}
-	h.begin(err, u.kind)
+// noteFailure halts the pipeline behind a unit that has failed because of the state of the cluster.
+func (h *halt) noteFailure(u *unit, cause error) {
+	h.begin(cause, u.kind)
 	if !h.atInput && u.effects()&mayWrite != 0 {
 		h.dropped = true
 	}

@@ -169,7 +169,7 @@ func (j *hostedJob) execute(t *exec.Tx, u *unit) unitResult {
 		return unitResult{}
 	}
 	if u.transaction != nil {
-		result.setFailures(u.transaction.Failures)
+		result.Failures = u.transaction.Failures
 	}
 	if j.Tracked {
 		result.Written = t.WriteSet().Keys()

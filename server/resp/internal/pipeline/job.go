@@ -84,7 +84,7 @@ func (j *job) describe() *exec.Job {
 	d.Keys = make([][]byte, 0, arguments)
 	d.ReadsNothingElse = true
 	for _, u := range j.units {
-		d.RequestBytes += u.requestBytes()
+		d.RequestBytes += u.size
 		known := len(d.Keys)
 		d.Keys = u.appendKeys(d.Keys)
 		switch u.readSet() {

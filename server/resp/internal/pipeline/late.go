@@ -21,7 +21,7 @@ func (m *mergedCall) Check(a origin.Attempt) (strictest origin.Verdict) {
 // answerAsFormerMaster does what Redis would, if a unit was refused because this node was deposed. A cluster client gets MOVED, and any other
 // one a closed connection.
 func (p *Pipeline) answerAsFormerMaster(u *unit) {
-	err := failureOf(u.reply)
+	err := wire.FailureOf(u.reply)
 	if err == nil || err != wire.ErrorOf(origin.Deposed.Err()) {
 		return
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/ringraft/ringraft/server/resp/internal/stats"
 	"github.com/ringraft/ringraft/server/resp/internal/tracking"
 	"github.com/ringraft/ringraft/server/resp/internal/waiting"
+	"github.com/ringraft/ringraft/server/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/readbatch"
 )
@@ -154,7 +155,7 @@ func (p *Pipeline) Prefetch() {
 func (p *Pipeline) AddReply(text []byte) {
 	muted := p.session.Muted()
 	p.session.CountReply()
-	if err := failureOf(text); err != nil && halts(err) {
+	if err := wire.FailureOf(text); err != nil && halts(err) {
 		p.Flush()
 		p.halt.begin(err, local)
 	}
@@ -177,7 +178,7 @@ func (p *Pipeline) Reject(q command.Request, why error) {
 	p.count(&u, 0)
 	p.AddReply(u.reply)
 	if isLoading(why) {
-		p.halt.noteReply(&u)
+		p.halt.noteFailure(&u, why)
 	}
 }
 

@@ -116,7 +116,7 @@ func (p *Pipeline) readKeys(units []unit) {
 		c.mayPostpone = u.lacks == 0
 		p.inFlight.add()
 		c.send()
-		if !concurrent || !c.mayPostpone || !p.inFlight.any() || p.session.Account.Held() > int64(p.replies.limit) {
+		if !concurrent || !c.mayPostpone || !p.inFlight.any() || p.session.Account.Held() > int64(p.replies.cfg.Limit) {
 			break
 		}
 		started[string(u.Key())] = true

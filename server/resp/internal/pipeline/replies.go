@@ -29,11 +29,8 @@ type RepliesConfig struct {
 
 // Replies is the queue of a connection's replies and pushes.
 type Replies struct {
-	writer    Writer
-	sent      *striped.Counter
-	limit     int
-	hangsUpOn func(error) bool
-	crowded   atomic.Bool // the queue may be full or sealed
+	cfg     RepliesConfig
+	crowded atomic.Bool // the queue may be full or sealed
 
 	mu       sync.Mutex
 	taken    sync.Cond // the connection's goroutine waits for room
@@ -52,7 +49,7 @@ type Replies struct {
 
 // NewReplies returns an empty queue.
 func NewReplies(cfg RepliesConfig) *Replies {
-	q := &Replies{writer: cfg.Writer, sent: cfg.Sent, limit: cfg.Limit, hangsUpOn: cfg.HangsUpOn, proto: 2}
+	q := &Replies{cfg: cfg, proto: 2}
 	q.taken.L = &q.mu
 	q.outbox = stream.Outbox{Memory: budget.Part{Account: cfg.Account}, Pieces: cfg.Pieces}
 	q.held.memory.Account = cfg.Account
@@ -61,7 +58,7 @@ func NewReplies(cfg RepliesConfig) *Replies {
 
 // Add queues a reply. It keeps the memory of a long text.
 func (q *Replies) Add(text []byte) {
-	if err := failureOf(text); err != nil && q.hangsUpOn(err) {
+	if err := wire.FailureOf(text); err != nil && q.cfg.HangsUpOn(err) {
 		q.Seal()
 		return
 	}
@@ -114,7 +111,7 @@ func (q *Replies) giveBack(buffer []byte) {
 }
 
 func (q *Replies) weighLocked() {
-	if q.outbox.Size() >= q.limit {
+	if q.outbox.Size() >= q.cfg.Limit {
 		q.crowded.Store(true)
 	}
 }
@@ -144,7 +141,7 @@ func (q *Replies) Send() {
 	empty := q.outbox.Size() == 0
 	q.mu.Unlock()
 	if !empty {
-		q.writer.Flush()
+		q.cfg.Writer.Flush()
 	}
 }
 
@@ -172,8 +169,8 @@ func (q *Replies) AwaitRoom() bool {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.writer.Signal()
-	for !q.sealed && q.outbox.Size() >= q.limit {
+	q.cfg.Writer.Signal()
+	for !q.sealed && q.outbox.Size() >= q.cfg.Limit {
 		q.stalled = true
 		q.taken.Wait()
 		q.stalled = false
@@ -195,7 +192,7 @@ func (q *Replies) Take(spare []byte) (burst []byte, more bool) {
 		q.sealLocked()
 	}
 	if len(burst) > 0 {
-		q.sent.Add(int64(len(burst)))
+		q.cfg.Sent.Add(int64(len(burst)))
 	}
 	q.taken.Signal()
 	return burst, !q.sealed
@@ -214,7 +211,7 @@ func (q *Replies) release() {
 	q.withheld = false
 	if q.putOff {
 		q.putOff = false
-		q.writer.Signal()
+		q.cfg.Writer.Signal()
 	}
 }
 
@@ -222,7 +219,7 @@ func (q *Replies) release() {
 func (q *Replies) Push(p *wire.Push) (size int, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.sealed || q.outbox.Size() > q.limit {
+	if q.sealed || q.outbox.Size() > q.cfg.Limit {
 		return 0, q.sealed
 	}
 	q.pushes = true
@@ -231,7 +228,7 @@ func (q *Replies) Push(p *wire.Push) (size int, ok bool) {
 	switch {
 	case !held:
 		q.queuePushLocked(p)
-	case q.held.bytes > q.limit/2: // the client must be able to read them before they exceed the limit
+	case q.held.bytes > q.cfg.Limit/2: // the client must be able to read them before they exceed the limit
 		q.queueHeldLocked()
 	}
 	return size, true
@@ -240,7 +237,7 @@ func (q *Replies) Push(p *wire.Push) (size int, ok bool) {
 func (q *Replies) queuePushLocked(p *wire.Push) {
 	q.outbox.Share(p.In(q.proto), p.Memory(q.proto))
 	q.weighLocked()
-	q.writer.Signal()
+	q.cfg.Writer.Signal()
 }
 
 // SetProto changes the protocol version of pushes.
@@ -261,7 +258,7 @@ func (q *Replies) sealLocked() {
 	q.queueHeldLocked()
 	q.sealed = true
 	q.crowded.Store(true)
-	q.writer.Signal()
+	q.cfg.Writer.Signal()
 	q.taken.Signal()
 }
 

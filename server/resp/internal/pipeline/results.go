@@ -100,15 +100,19 @@ func (p *Pipeline) count(u *unit, ended time.Duration) {
 	if u.Spec != nil {
 		counts = u.Usage
 	}
-	p.front.Stats.Count(counts, &stats.Outcome{Reads: u.reads, Failure: failureOf(u.reply), Rejected: u.refused, Took: ended - u.Begun})
+	p.front.Stats.Count(counts, &stats.Outcome{Reads: u.reads, Failure: wire.FailureOf(u.reply), Rejected: u.refused, Took: ended - u.Begun})
 }
 
 func (p *Pipeline) endTransaction(u *unit) {
-	failed := failureOf(u.reply)
+	failed := wire.FailureOf(u.reply)
 	ran := failed == nil && !wire.IsNull(u.reply)
 	if ran {
 		for i := range u.transaction.Commands {
-			p.front.Stats.Count(u.transaction.Commands[i].Usage, &stats.Outcome{Failure: u.transaction.Failures[i], Queued: true})
+			outcome := stats.Outcome{Queued: true}
+			if failure, failed := u.transaction.Failures[i]; failed {
+				outcome.Failure = failure
+			}
+			p.front.Stats.Count(u.transaction.Commands[i].Usage, &outcome)
 		}
 	}
 	mayHaveRun := ran || failed != nil && strings.HasPrefix(failed.Error(), "UNKNOWN")

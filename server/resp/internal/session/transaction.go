@@ -19,11 +19,11 @@ const (
 // Transaction is the watched keys, and the commands from MULTI to EXEC.
 type Transaction struct {
 	Commands []command.Request
-	DB       command.DB    // after the last command. The connection gets it if EXEC succeeds
-	Bytes    int           // the memory of the commands and the watched keys
-	Aborted  bool          // a command was refused, so EXEC fails
-	Failures map[int]error // of the last run, by the position in Commands
-	Lasting  bool          // a command cannot be undone
+	DB       command.DB         // after the last command. The connection gets it if EXEC succeeds
+	Bytes    int                // the memory of the commands and the watched keys
+	Aborted  bool               // a command was refused, so EXEC fails
+	Failures map[int]wire.Error // of the last run, by the position in Commands
+	Lasting  bool               // a command cannot be undone
 
 	longBytes int                           // the part of Bytes in long values
 	deletes   struct{ commands, bytes int } // DEL and UNLINK have a limit of their own

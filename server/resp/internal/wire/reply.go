@@ -129,12 +129,12 @@ func (r *Reply) Fail(text string) {
 	r.B = append(r.B, "\r\n"...)
 }
 
-// Failed returns the error in the answer, or nil.
-func (r *Reply) Failed() error {
-	if len(r.B) == 0 || r.B[0] != '-' {
+// FailureOf returns the error in a reply, or nil.
+func FailureOf(reply []byte) error {
+	if len(reply) == 0 || reply[0] != '-' {
 		return nil
 	}
-	text, _, _ := bytes.Cut(r.B[1:], []byte("\r"))
+	text, _, _ := bytes.Cut(reply[1:], []byte("\r"))
 	return Error(text)
 }
 
