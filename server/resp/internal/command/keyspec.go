@@ -2,7 +2,6 @@ package command
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
@@ -65,7 +64,7 @@ func (q Request) readsAndWrites(i int) bool {
 // unlessOption returns a Spec.keyFlagsByOption. The flags hold unless one of the options is among the arguments from a position on.
 func unlessOption(flags string, from int, options ...string) func(args [][]byte) string {
 	return func(args [][]byte) string {
-		if slices.ContainsFunc(args[from:], func(arg []byte) bool { return is(arg, options...) }) {
+		if hasOption(args[from:], options...) {
 			return ""
 		}
 		return flags

@@ -72,23 +72,29 @@ func (t *Tx) replyLongList(q Request, r *wire.Reply) (handled bool, err error) {
 	return q.list.read(t, q, int(res.Number), r)
 }
 
-// readPart executes a read of about count elements, and sets count for the next part.
-func (t *Tx) readPart(count *int, key []byte, name string, args ...[]byte) (collection.Answer, error) {
+// readPart executes one of many reads of a collection, and returns the answer with its size in bytes.
+func (t *Tx) readPart(o op.Elements) (a collection.Answer, size int, err error) {
+	if t.Context().Err() != nil {
+		return a, 0, wire.ErrLate
+	}
+	t.Trim()
+	res := t.run(o)
+	t.Collections().TrimPages(o.Key)
+	a, failure := res.ElementsHere()
+	if failure != nil {
+		return a, 0, wire.ErrorOf(failure)
+	}
+	return a, len(res.Detail), nil
+}
+
+// readNextPart executes a read of about count elements, and sets count for the next part.
+func (t *Tx) readNextPart(count *int, key []byte, name string, args ...[]byte) (collection.Answer, error) {
 	if *count > sharedPart {
 		t.Alone()
 	}
-	t.Trim()
-	if t.Context().Err() != nil {
-		return collection.Answer{}, wire.ErrLate
-	}
-	res := t.run(op.Elements{Key: key, Name: []byte(name), Args: args})
-	t.Collections().TrimPages(key)
-	a, err := res.ElementsHere()
-	if err != nil {
-		return a, wire.ErrorOf(err)
-	}
-	*count = min(4**count, *count*partBytes/(len(res.Detail)+1)+1, lookupMembers)
-	return a, nil
+	a, size, err := t.readPart(op.Elements{Key: key, Name: []byte(name), Args: args})
+	*count = min(4**count, *count*partBytes/(size+1)+1, lookupMembers)
+	return a, err
 }
 
 // scanParts yields the elements of a set or hash, or one error.
@@ -97,7 +103,7 @@ func (t *Tx) scanParts(key []byte, scan string) iter.Seq2[[][]byte, error] {
 		cursor := 0
 		count := 1
 		for {
-			a, err := t.readPart(&count, key, scan, digits(cursor), digits(count))
+			a, err := t.readNextPart(&count, key, scan, digits(cursor), digits(count))
 			cursor = int(a.Number)
 			if !yield(a.List, err) || cursor == 0 {
 				return
@@ -112,7 +118,7 @@ func (t *Tx) rangeParts(key []byte, read string) iter.Seq2[[][]byte, error] {
 		count := 1
 		for first := 0; ; {
 			next := first + count
-			a, err := t.readPart(&count, key, read, digits(first), digits(next-1))
+			a, err := t.readNextPart(&count, key, read, digits(first), digits(next-1))
 			if !yield(a.List, err) || first+len(a.List) < next {
 				return
 			}
@@ -181,7 +187,7 @@ func readRange(t *Tx, q Request, size int, r *wire.Reply) (bool, error) {
 	defer elements.Release()
 	for count := 1; first < end && !elements.Over; {
 		next := min(first+count, end)
-		a, err := t.readPart(&count, q.Args[0], q.Name, partOfRange(q, first, next)...)
+		a, err := t.readNextPart(&count, q.Args[0], q.Name, partOfRange(q, first, next)...)
 		if err != nil {
 			return true, err
 		}
@@ -207,18 +213,14 @@ func partOfRange(q Request, first, end int) [][]byte {
 	return append([][]byte{digits(first), digits(end - 1)}, q.Args[3:]...)
 }
 
-func hasRangeOption(q Request, name string) bool {
-	return slices.ContainsFunc(q.Args[3:], func(option []byte) bool { return is(option, name) })
-}
-
 func isByScore(q Request) bool {
-	return strings.HasSuffix(q.Name, "byscore") || hasRangeOption(q, "byscore")
+	return strings.HasSuffix(q.Name, "byscore") || hasOption(q.Args[3:], "byscore")
 }
 
 // countByScore returns 0 for invalid bounds.
 func (t *Tx) countByScore(q Request) int {
 	bounds := slices.Clone(q.Args[1:3])
-	if q.Name == "zrevrangebyscore" || hasRangeOption(q, "rev") {
+	if q.Name == "zrevrangebyscore" || hasOption(q.Args[3:], "rev") {
 		slices.Reverse(bounds)
 	}
 	return int(t.Run(op.Elements{Key: q.Args[0], Name: []byte("zcount"), Args: bounds}).Number)
@@ -227,7 +229,7 @@ func (t *Tx) countByScore(q Request) int {
 // mayBeLongRange saves the count of the elements for most ranges.
 func (t *Tx) mayBeLongRange(q Request) bool {
 	if isByScore(q) {
-		return !hasRangeOption(q, "limit")
+		return !hasOption(q.Args[3:], "limit")
 	}
 	first, end, byRank := ranksOf(q.Args[1:], math.MaxInt32)
 	return byRank && t.isLongList(end-first)

@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"iter"
-	"slices"
 	"strconv"
 
 	"github.com/ringraft/ringraft/server/resp/internal/exec"
@@ -75,7 +74,7 @@ func (q *Request) sourceKeys() [][]byte {
 
 // setReturnsOld reports whether a SET has the option GET.
 func (q *Request) setReturnsOld() bool {
-	if !slices.ContainsFunc(q.Args[2:], func(arg []byte) bool { return is(arg, "get") }) {
+	if !hasOption(q.Args[2:], "get") {
 		return false
 	}
 	o, _, err := parseSet(*q)

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringraft/ringraft/internal/data/collection"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/server/resp/internal/exec"
@@ -86,7 +85,7 @@ func (s *setReader) parts(set operand, wanted int64) iter.Seq2[[]scored, error] 
 			count = max(set.size, 1)
 		}
 		for {
-			a, size, err := s.read(set, set.read("sscan", "zscan", digits(cursor), digits(count)))
+			a, size, err := s.t.readPart(set.read("sscan", "zscan", digits(cursor), digits(count)))
 			part := set.membersIn(a.List)
 			held := size + partMemberCost*len(part)
 			err = cmp.Or(err, s.hold(held))
@@ -107,21 +106,6 @@ const partMemberCost = 128
 // nextCount returns how many members follow a part of count. Parts grow slowly once the caller may have enough.
 func nextCount(count int, wanted int64) int {
 	return int(max(min(16*int64(count), wanted), 2*int64(count)))
-}
-
-// read executes a read of a set, and returns the answer with its size in bytes.
-func (s *setReader) read(set operand, o op.Elements) (a collection.Answer, size int, err error) {
-	if s.t.Context().Err() != nil {
-		return a, 0, wire.ErrLate
-	}
-	s.t.Trim()
-	res := s.t.run(o)
-	s.t.Collections().TrimPages(set.key)
-	a, failure := res.ElementsHere()
-	if failure != nil {
-		return a, 0, wire.ErrorOf(failure)
-	}
-	return a, len(res.Detail), nil
 }
 
 // membersIn converts the list of a scan.
@@ -151,7 +135,7 @@ func (s *setReader) match(set operand, wanted *scoredSet, found func(i int, scor
 	count := set.lookupCount(len(wanted.list))
 	for done := 0; done < len(wanted.list); {
 		names := firstMembers(wanted.list[done:], count, maxBytes)
-		a, _, err := s.read(set, set.read("smismember", "zmscore", names...))
+		a, _, err := s.t.readPart(set.read("smismember", "zmscore", names...))
 		if err != nil {
 			return err
 		}

@@ -176,6 +176,11 @@ func is(arg []byte, options ...string) bool {
 	return slices.ContainsFunc(options, func(option string) bool { return len(arg) == len(option) && strings.EqualFold(string(arg), option) })
 }
 
+// hasOption reports whether some argument is one of the options.
+func hasOption(args [][]byte, options ...string) bool {
+	return slices.ContainsFunc(args, func(arg []byte) bool { return is(arg, options...) })
+}
+
 // words returns texts as arguments.
 func words(texts ...string) [][]byte {
 	args := make([][]byte, len(texts))

@@ -118,13 +118,8 @@ func runSetCard(t *Tx, q Request, r *wire.Reply) error {
 		return wire.Error("ERR Number of keys can't be greater than number of args")
 	}
 	x := combination{kind: "inter", keys: q.Args[1 : 1+n], aggregate: leastScore}
-	for rest := q.Args[1+n:]; len(rest) > 0; rest = rest[2:] {
-		if len(rest) < 2 || !strings.EqualFold(string(rest[0]), "limit") {
-			return wire.ErrSyntax
-		}
-		if x.limit, ok = number.ParseInteger(rest[1]); !ok || x.limit < 0 {
-			return errLimitNegative
-		}
+	if err := x.options(q, q.Args[1+n:]); err != nil {
+		return err
 	}
 	return x.count(t, false, r)
 }

@@ -124,13 +124,7 @@ func notifyAdded(t *Tx, o op.Element) func(op.Result, bool) {
 	}
 }
 
-func isOptionOfAdd(arg []byte) bool {
-	switch strings.ToLower(string(arg)) {
-	case "nx", "xx", "gt", "lt", "ch", "incr":
-		return true
-	}
-	return false
-}
+func isOptionOfAdd(arg []byte) bool { return is(arg, "nx", "xx", "gt", "lt", "ch", "incr") }
 
 // longNumber is the length in bytes beyond which operations read no number. The rows of their commands shorten it first.
 const longNumber = 256
@@ -151,7 +145,7 @@ func shortenBounds(args [][]byte) error {
 
 // shortenRange is for ZRANGE.
 func shortenRange(args [][]byte) error {
-	if slices.ContainsFunc(args[2:], func(option []byte) bool { return is(option, "byscore") }) {
+	if hasOption(args[2:], "byscore") {
 		return shortenBounds(args)
 	}
 	return nil
@@ -238,7 +232,8 @@ func runSorted(t *Tx, q Request, r *wire.Reply) error {
 
 // options reads what follows the keys.
 func (x *combination) options(q Request, rest [][]byte) error {
-	counts, merges := q.Name == "zintercard", x.kind != "diff" && q.Name != "zintercard"
+	counts := strings.HasSuffix(q.Name, "card")
+	merges := x.kind != "diff" && !counts
 	for len(rest) > 0 {
 		option := strings.ToLower(string(rest[0]))
 		switch rest = rest[1:]; {
@@ -309,12 +304,10 @@ func runRangeStore(t *Tx, q Request, r *wire.Reply) error {
 	if err := shortenRange(args); err != nil {
 		return err
 	}
-	byMember := false
-	for _, option := range args[2:] {
-		if byMember = byMember || strings.EqualFold(string(option), "bylex"); strings.EqualFold(string(option), "withscores") {
-			return wire.ErrSyntax
-		}
+	if hasOption(args[2:], "withscores") {
+		return wire.ErrSyntax
 	}
+	byMember := hasOption(args[2:], "bylex")
 	if !byMember {
 		args = append(args, []byte("withscores"))
 	}
