@@ -287,7 +287,7 @@ func newTestReader(src io.Reader) *wire.Reader {
 type noReplicas struct{}
 
 func (noReplicas) Applied(uint64) uint64  { return 0 }
-func (noReplicas) NewReservation() uint64 { return 0 }
+func (noReplicas) NewReservation() uint64 { return 1 }
 func (noReplicas) Stamp([][]byte) uint64  { return 0 }
 func (noReplicas) Release(_, _ uint64)    {}
 func (noReplicas) Lost(uint64) bool       { return false }

@@ -155,9 +155,7 @@ func (b *batch) attempt(try int) (settled bool) {
 	case res.Unmet, res.Err == errChanged, res.Err.Is(op.ErrLocked):
 		used := t.proposal.footprint()
 		b.lost, b.contended, b.used = errContention(), time.Now(), used.keys
-		if r.id != 0 { // the due time is part of the ticket
-			b.learnTiming(t, used, time.Since(begun))
-		}
+		b.learnTiming(t, used, time.Since(begun))
 		return false
 	case origin.Refused(res.Err) && n > 1:
 		b.leave(n, alone, nil)

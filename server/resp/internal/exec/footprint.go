@@ -16,7 +16,7 @@ func (p *proposal) footprint() *footprint {
 	if p.remains != nil {
 		return p.remains
 	}
-	f := footprint{keys: make([][]byte, len(p.tx.entries)), skew: p.readSet().largestSkew()}
+	f := footprint{keys: make([][]byte, len(p.tx.entries)), skew: p.largestSkew()}
 	for i, e := range p.tx.entries {
 		f.keys[i] = e.key
 		if e.stored.Deadline != 0 {

@@ -88,7 +88,7 @@ func (e *entry) readBlocks(at int, into []byte) {
 
 // stringHere returns the version of key at this node's replica, if that can answer. If it is the one of root, it fills into.
 func (s *source) stringHere(ctx context.Context, key []byte, root op.Record, at int, into []byte) (version uint64, here bool) {
-	group := s.groups.GroupOf(s.groups.SlotOf(key))
+	group := s.groupOfKey(key)
 	bound := s.seen.Newest(group)
 	if s.stale {
 		bound = 0

@@ -92,8 +92,7 @@ func (f *Forwarding) Decline() { f.tx.fail(errDeclined) }
 func (f *Forwarding) Confine(group uint64) { f.confinedTo = group }
 
 func (f *Forwarding) checkConfinement(key []byte) {
-	m := f.tx.source.groups
-	if f.confinedTo != 0 && m.GroupOf(m.SlotOf(key)) != f.confinedTo {
+	if f.confinedTo != 0 && f.tx.source.groupOfKey(key) != f.confinedTo {
 		f.Decline()
 	}
 }

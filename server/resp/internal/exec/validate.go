@@ -24,21 +24,21 @@ func (b *batch) validateLocally(t *Tx, jobs []*Job) bool {
 	if !t.proposal.onlyRead() || t.source.lock != nil {
 		return false
 	}
-	reads := t.proposal.readSet()
-	switch size := reads.size(); {
+	p := &t.proposal
+	switch size := p.keysRead(); {
 	case size == 0:
 		return true
 	case t.source.due != 0: // it has read a state that is yet to come
 		return false
-	case size == 1 && t.source.fresh && !reads.watchesAbsentKey():
+	case size == 1 && t.source.fresh && !p.watchesAbsentKey():
 		return true
 	case t.source.stale: // reads at level Local promise no instant
 		return true
 	case slices.ContainsFunc(jobs, (*Job).avoidsLeases):
 		return false
 	}
-	unchanged := reads.stampsHold() || reads.readAgain(b.ctx)
-	return unchanged && reads.firstDeadline() > t.source.latest
+	unchanged := p.stampsHold() || p.readAgain(b.ctx)
+	return unchanged && p.firstDeadline() > t.source.latest
 }
 
 func (j *Job) avoidsLeases() bool { return j.Level == op.Linearizable }
@@ -50,22 +50,14 @@ func (p *proposal) onlyRead() bool {
 	return len(t.writeSet.attachments())+len(t.forwarding.storedReceipts()) == 0 && !slices.ContainsFunc(t.entries, changes)
 }
 
-// readSet is the entries of a transaction, of which it looks at those that were read.
-type readSet struct {
-	entries []*entry
-	source  *source
-}
-
-func (p *proposal) readSet() readSet { return readSet{p.tx.entries, p.tx.source} }
-
 // watchesAbsentKey reports whether the run relies on [Tx.RequireUnwritten]. The replica here has vouched for that key, so it must be current.
-func (r readSet) watchesAbsentKey() bool {
-	return slices.ContainsFunc(r.entries, func(e *entry) bool { return e.slotVersion != 0 })
+func (p *proposal) watchesAbsentKey() bool {
+	return slices.ContainsFunc(p.tx.entries, func(e *entry) bool { return e.slotVersion != 0 })
 }
 
-// size returns how many keys were read.
-func (r readSet) size() (n int) {
-	for _, e := range r.entries {
+// keysRead returns how many keys were read.
+func (p *proposal) keysRead() (n int) {
+	for _, e := range p.tx.entries {
 		if e.read {
 			n++
 		}
@@ -74,9 +66,9 @@ func (r readSet) size() (n int) {
 }
 
 // stampsHold reports whether the node has received no write of a key since the run has read it.
-func (r readSet) stampsHold() bool {
-	for _, e := range r.entries {
-		if e.read && (e.stamp == 0 || e.stamp != r.source.stamp(e.key)) {
+func (p *proposal) stampsHold() bool {
+	for _, e := range p.tx.entries {
+		if e.read && (e.stamp == 0 || e.stamp != p.tx.source.stamp(e.key)) {
 			return false
 		}
 	}
@@ -85,9 +77,9 @@ func (r readSet) stampsHold() bool {
 
 // readAgain reports whether the records are current although their stamps do not show it. The lease may have begun during the run, and
 // keys share their stamps with others.
-func (r readSet) readAgain(ctx context.Context) bool {
-	s := r.source
-	for _, e := range r.entries {
+func (p *proposal) readAgain(ctx context.Context) bool {
+	s := p.tx.source
+	for _, e := range p.tx.entries {
 		if !e.read {
 			continue
 		}
@@ -108,13 +100,13 @@ func (r readSet) readAgain(ctx context.Context) bool {
 		e.stamp = stamp
 		s.latest = max(s.latest, s.found.now)
 	}
-	return r.stampsHold()
+	return p.stampsHold()
 }
 
 // firstDeadline returns when the first of the records expires that the run has read, in group time.
-func (r readSet) firstDeadline() int64 {
+func (p *proposal) firstDeadline() int64 {
 	first := int64(math.MaxInt64)
-	for _, e := range r.entries {
+	for _, e := range p.tx.entries {
 		if e.stored.Deadline != 0 {
 			first = min(first, e.stored.Deadline+e.shift)
 		}
