@@ -43,8 +43,7 @@ func (s stream) consumer(g group, name []byte) (x consumer, existed bool) {
 }
 
 func (s stream) setConsumer(x consumer) {
-	v := binary.BigEndian.AppendUint64(make([]byte, 0, consumerSize), x.number)
-	s.put(x.key(), binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(v, uint64(x.seen)), uint64(x.active)))
+	s.put(x.key(), appendWords(make([]byte, 0, consumerSize), x.number, uint64(x.seen), uint64(x.active)))
 }
 
 // consumers returns the members of a group in the order of their names.

@@ -68,23 +68,15 @@ func (s stream) group(name []byte) (g group, found bool) {
 }
 
 func (s stream) setGroup(g group) {
-	v := g.last.appendTo(binary.BigEndian.AppendUint64(make([]byte, 0, groupSize), g.number))
-	s.put(groupKey(g.name), binary.BigEndian.AppendUint64(v, uint64(g.read)))
+	s.put(groupKey(g.name), appendWords(make([]byte, 0, groupSize), g.number, g.last.ms, g.last.seq, uint64(g.read)))
 }
 
 // groups returns all groups in the order of their names.
 func (s stream) groups() (all []group) {
-	for key, v := range s.Range(s.groupRanks()) {
+	for key, v := range s.Range(s.ranksUnder('g')) {
 		all = append(all, groupOf(key[1:], v))
 	}
 	return all
-}
-
-// groupRanks returns the rank of the first group, and the one behind the last.
-func (s stream) groupRanks() (from, to int) {
-	from, _ = s.Rank([]byte{'g'})
-	to, _ = s.Rank([]byte{'g' + 1})
-	return from, to
 }
 
 // groupOr returns a group. If there is none, the command fails with the error that missing returns.

@@ -2,7 +2,6 @@ package collection
 
 import (
 	"cmp"
-	"encoding/binary"
 )
 
 // pending is an entry that a consumer has got and has not acknowledged. Two pairs tell of it: one is for the group, the other
@@ -50,9 +49,7 @@ func (s stream) pending(g group, id entryID) (p pending, found bool) {
 
 // setPending writes an entry that was at a consumer before, or at 0.
 func (s stream) setPending(g group, p pending, before uint64) {
-	v := binary.BigEndian.AppendUint64(make([]byte, 0, pendingSize), p.consumer)
-	v = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(v, uint64(p.since)), uint64(p.times))
-	s.put(pendingKey(g.number, p.id), v)
+	s.put(pendingKey(g.number, p.id), appendWords(make([]byte, 0, pendingSize), p.consumer, uint64(p.since), uint64(p.times)))
 	if before != p.consumer {
 		s.remove(ownedKey(before, p.id))
 		s.put(ownedKey(p.consumer, p.id), nil)

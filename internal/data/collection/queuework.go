@@ -62,8 +62,7 @@ func (q queue) waiting() (n int) {
 
 func (q queue) countState(state JobState) int {
 	q.save()
-	from, _ := q.Rank([]byte{byte(state)})
-	to, _ := q.Rank([]byte{byte(state) + 1})
+	from, to := q.ranksUnder(byte(state))
 	return to - from
 }
 

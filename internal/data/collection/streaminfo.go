@@ -121,7 +121,7 @@ func (s stream) streamInfo(full bool, count int64) {
 		s.nested(out)
 		return
 	}
-	from, to := s.groupRanks()
+	from, to := s.ranksUnder('g')
 	out.namedInteger("groups", int64(to-from))
 	for _, end := range []string{"first-entry", "last-entry"} {
 		pairs, n := s.entriesBetween(entryID{}, lastID, 1, end == "last-entry")

@@ -31,6 +31,13 @@ func (c *Call) ShiftTimes(by int64) bool {
 	return c.changed
 }
 
+// ranksUnder returns the rank of the first key that begins with a letter, and the one behind the last.
+func (c *Call) ranksUnder(letter byte) (from, to int) {
+	from, _ = c.Rank([]byte{letter})
+	to, _ = c.Rank([]byte{letter + 1})
+	return from, to
+}
+
 // keysUnder returns copies of the keys that begin with one of the letters.
 func (c *Call) keysUnder(letters ...byte) (keys [][]byte) {
 	for _, letter := range letters {
