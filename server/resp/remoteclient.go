@@ -76,13 +76,12 @@ func (c *remoteClient) ScriptOfSHA(ctx context.Context, sha string) (*script.Scr
 	return compiled, err
 }
 
-func (c *remoteClient) Function(ctx context.Context, name string) (lib *script.Library, f *script.Function, err error) {
+func (c *remoteClient) Function(ctx context.Context, name string) (_ *script.Function, err error) {
 	if c.libraries == nil {
 		c.libraries, err = c.server.functions.Leased(ctx)
 	}
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	lib, f = c.libraries.Function(name)
-	return lib, f, nil
+	return c.libraries.Function(name), nil
 }

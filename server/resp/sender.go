@@ -70,13 +70,12 @@ func (s sender) ScriptOfSHA(ctx context.Context, sha string) (*script.Script, er
 	return s.conn.server.scripts.Fetch(ctx, sha, s.User())
 }
 
-func (s sender) Function(ctx context.Context, name string) (*script.Library, *script.Function, error) {
+func (s sender) Function(ctx context.Context, name string) (*script.Function, error) {
 	l, err := s.librariesFor(ctx, name)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	lib, f := l.Function(name)
-	return lib, f, nil
+	return l.Function(name), nil
 }
 
 func (s sender) librariesFor(ctx context.Context, function string) (*functions.Libraries, error) {

@@ -20,14 +20,12 @@ type Library struct {
 	script    *Script
 }
 
-// Text returns the code of the library.
-func (l *Library) Text() string { return l.script.Text }
-
 // Function is a function of a library.
 type Function struct {
 	Name        string
 	Description string // empty: none
 	Flags       []string
+	Script      *Script // of its library
 }
 
 // ReadOnly reports whether the function has said that it does not write.
@@ -39,7 +37,7 @@ func (p *Pool) Load(ctx context.Context, text string) (*Library, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := registry{names: map[string]bool{}}
+	r := registry{script: lib.script, names: map[string]bool{}}
 	switch _, raised, err := p.run(ctx, lib.script, Invocation{function: &r}, nil); {
 	case err != nil:
 		return nil, err
@@ -110,11 +108,11 @@ func isName(s string) bool {
 }
 
 // Call runs a function of a library, see [Pool.Run].
-func (p *Pool) Call(ctx context.Context, lib *Library, function string, in Invocation, host Host) (Value, error) {
-	in.function = &registry{wanted: function}
-	answer, raised, err := p.run(ctx, lib.script, in, host)
+func (p *Pool) Call(ctx context.Context, f *Function, in Invocation, host Host) (Value, error) {
+	in.function = &registry{wanted: f.Name}
+	answer, raised, err := p.run(ctx, f.Script, in, host)
 	if raised != nil {
-		return raised.failure(lib.script, function), nil
+		return raised.failure(f.Script, f.Name), nil
 	}
 	return answer, err
 }

@@ -13,6 +13,7 @@ const maxRegistered = 4 * MaxSource
 
 // registry gets the functions of a library: all of them when it is loaded, and one when that is called.
 type registry struct {
+	script    *Script
 	functions []Function
 	names     map[string]bool // in lower case
 	bytes     int
@@ -63,6 +64,7 @@ func (r *registry) add(c lua.Call, f Function) {
 	}
 	f.Name = strings.Clone(f.Name) // short strings of a run share their memory
 	f.Description = strings.Clone(f.Description)
+	f.Script = r.script
 	r.names[strings.ToLower(f.Name)] = true
 	r.functions = append(r.functions, f)
 }

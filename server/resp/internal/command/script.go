@@ -64,7 +64,7 @@ func evalBy(find func(Client, context.Context, string) (*script.Script, error)) 
 
 // runCallFunction is FCALL and FCALL_RO.
 func runCallFunction(t *Tx, q Request, r *wire.Reply) error {
-	lib, f, err := t.client.Function(t.Context(), string(q.Args[0]))
+	f, err := t.client.Function(t.Context(), string(q.Args[0]))
 	if err != nil {
 		return err
 	}
@@ -90,8 +90,8 @@ func runCallFunction(t *Tx, q Request, r *wire.Reply) error {
 		noCluster: slices.Contains(f.Flags, "no-cluster"),
 		oneSlot:   !slices.Contains(f.Flags, "allow-cross-slot-keys"),
 	}
-	return t.runScript(q, lib.Text(), flags, r, func(host script.Host) (script.Value, error) {
-		return t.client.Pool().Call(t.Context(), lib, f.Name, in, host)
+	return t.runScript(q, f.Script.Text, flags, r, func(host script.Host) (script.Value, error) {
+		return t.client.Pool().Call(t.Context(), f, in, host)
 	})
 }
 

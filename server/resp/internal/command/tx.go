@@ -34,7 +34,7 @@ type Client interface {
 	ScriptOfText(ctx context.Context, text string) (*script.Script, error)
 	ScriptOfSHA(ctx context.Context, sha string) (*script.Script, error)
 	// Function returns nil if there is none with this name.
-	Function(ctx context.Context, name string) (*script.Library, *script.Function, error)
+	Function(ctx context.Context, name string) (*script.Function, error)
 }
 
 // Tx is a transaction, for the commands of one client.

@@ -102,10 +102,7 @@ func (s *Store) Recent(ctx context.Context, function string) (*Libraries, error)
 func (s *Store) recentWith(function string) (last *Libraries, fresh bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.read.After(s.changed) {
-		return nil, false
-	}
-	if _, found := s.latest.Function(function); found == nil {
+	if !s.read.After(s.changed) || s.latest.Function(function) == nil {
 		return nil, false
 	}
 	return s.latest, time.Since(s.read) < librariesLife

@@ -122,7 +122,7 @@ func (j *hostedJob) loadFunctions(ctx context.Context) error {
 	for _, u := range j.units {
 		for q := range u.commands {
 			if q.Program == command.FunctionName {
-				_, _, err := j.client.Function(ctx, string(q.Args[0]))
+				_, err := j.client.Function(ctx, string(q.Args[0]))
 				return err
 			}
 		}
