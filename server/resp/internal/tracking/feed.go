@@ -40,10 +40,10 @@ func (f *feed) Hear(group, since uint64) {
 	x := f.table
 	x.mu.Lock()
 	f.beginLocked(since)
-	told := map[*Client][][]byte{}
+	told := invalidations{}
 	for t := range x.clients {
 		if t.hearsAllOf(group) && t.confirmed && f.ctx.Err() == nil {
-			told[t] = [][]byte{}
+			told[t] = nil
 		}
 	}
 	x.tell(told)
@@ -67,7 +67,7 @@ func (f *feed) Changed(group uint64, events []op.Event) {
 		x.mu.Unlock()
 		return
 	}
-	told := map[*Client][][]byte{}
+	told := invalidations{}
 	for i := range events {
 		e := &events[i]
 		f.heard.Note(e)
@@ -130,11 +130,11 @@ func (x *Table) flushed(flushed database.Set) {
 }
 
 // dropDatabasesLocked is dropAllLocked for the clients whose users have one of some databases.
-func (x *Table) dropDatabasesLocked(databases []int) map[*Client][][]byte {
-	told := map[*Client][][]byte{}
+func (x *Table) dropDatabasesLocked(databases []int) invalidations {
+	told := invalidations{}
 	for t := range x.clients {
 		if (len(t.keys) > 0 || t.Broadcast) && slices.ContainsFunc(databases, t.uses) {
-			told[t] = [][]byte{}
+			told[t] = nil
 			x.drop(t)
 		}
 	}
@@ -145,13 +145,13 @@ func (x *Table) dropDatabasesLocked(databases []int) map[*Client][][]byte {
 func (t *Client) uses(db int) bool { return t.user.UsesDatabase(db) || t.databases[db] }
 
 // dropAllLocked forgets the keys of all clients, and returns the messages about that.
-func (x *Table) dropAllLocked() map[*Client][][]byte {
-	told := map[*Client][][]byte{}
+func (x *Table) dropAllLocked() invalidations {
+	told := invalidations{}
 	x.keepers = map[string][]*Client{}
 	clear(x.keysInSlot[:])
 	for t := range x.clients {
 		if len(t.keys) > 0 || t.Broadcast {
-			told[t] = [][]byte{}
+			told[t] = nil
 		}
 		for key := range t.keys {
 			t.hold(-keptCost - len(key))

@@ -58,7 +58,7 @@ func (l *listening) review() {
 		x.mu.Unlock()
 		return
 	}
-	told := map[*Client][][]byte{}
+	told := invalidations{}
 	sameGroups := maps.EqualFunc(groups, l.groups, func(_, _ uint16) bool { return true })
 	if !sameGroups { // keys have left a group, which no longer reports their changes
 		told = x.dropAllLocked()
@@ -67,7 +67,7 @@ func (l *listening) review() {
 	for t := range x.clients {
 		changed := l.updateServedLocked(t)
 		if changed {
-			told[t] = [][]byte{}
+			told[t] = nil
 		}
 	}
 	l.adjustFeedsLocked(m)

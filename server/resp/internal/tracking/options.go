@@ -64,20 +64,3 @@ type Receiver interface {
 	// Invalidate says that keys have changed. nil means all keys. It must not block.
 	Invalidate(keys [][]byte)
 }
-
-// invalidation is a message that is sent once the table is unlocked.
-type invalidation struct {
-	to   Receiver
-	keys [][]byte // nil: no message; empty: all that the client has
-}
-
-func (t *Client) message(keys [][]byte) invalidation { return invalidation{t.To, keys} }
-
-func (m invalidation) send() {
-	switch {
-	case len(m.keys) > 0:
-		m.to.Invalidate(m.keys)
-	case m.keys != nil:
-		m.to.Invalidate(nil)
-	}
-}

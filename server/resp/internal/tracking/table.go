@@ -119,7 +119,7 @@ func (x *Table) Answered(t *Client, seen []Read) {
 		x.mu.Unlock()
 		return
 	}
-	var changed [][]byte
+	told := invalidations{}
 	groups := x.cluster.Map()
 	for _, s := range seen {
 		if t.bytes > maxKept {
@@ -129,18 +129,16 @@ func (x *Table) Answered(t *Client, seen []Read) {
 		slot := groups.SlotOf(s.Key)
 		switch {
 		case !x.listening.coversLocked(t, groups.GroupOf(slot), s):
-			changed = append(changed, nameOf(bytes.Clone(s.Key)))
+			told[t] = append(told[t], nameOf(bytes.Clone(s.Key)))
 		case !t.Broadcast:
 			x.keep(t, slot, s)
 		}
 	}
 	if t.bytes > maxKept {
 		x.drop(t)
-		changed = [][]byte{}
+		told[t] = nil
 	}
-	m := t.message(changed)
-	x.mu.Unlock()
-	m.send()
+	x.tell(told)
 }
 
 func (x *Table) keep(t *Client, slot uint16, s Read) {
@@ -189,10 +187,10 @@ func (x *Table) drop(t *Client) {
 // discard frees the memory of a client's keys, and tells it to drop all that it has.
 func (x *Table) discard(t *Client) {
 	x.mu.Lock()
-	told := map[*Client][][]byte{}
+	told := invalidations{}
 	if len(t.keys) > 0 {
 		x.drop(t)
-		told[t] = [][]byte{}
+		told[t] = nil
 	}
 	x.tell(told)
 }
@@ -213,15 +211,22 @@ func (x *Table) listeners(name []byte) iter.Seq[*Client] {
 	}
 }
 
+// invalidations are the messages for clients: the names of changed keys, or nil for all that the client has.
+type invalidations map[*Client][][]byte
+
 // tell sends messages, and unlocks the table before.
-func (x *Table) tell(told map[*Client][][]byte) {
-	var list []invalidation
+func (x *Table) tell(told invalidations) {
+	type message struct {
+		to   Receiver
+		keys [][]byte
+	}
+	var list []message
 	for t, keys := range told {
-		list = append(list, t.message(keys))
+		list = append(list, message{t.To, keys})
 	}
 	x.mu.Unlock()
 	for _, m := range list {
-		m.send()
+		m.to.Invalidate(m.keys)
 	}
 }
 

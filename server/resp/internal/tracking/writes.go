@@ -69,7 +69,7 @@ func (x *Table) Wrote(t *Client, keys [][]byte, written []Read) {
 		x.mu.Unlock()
 		return
 	}
-	told := map[*Client][][]byte{}
+	told := invalidations{}
 	for _, change := range written {
 		x.invalidateWritten(t, change, told)
 	}
@@ -86,14 +86,14 @@ func (x *Table) Wrote(t *Client, keys [][]byte, written []Read) {
 	}
 	if len(written) > MaxOwnWrites && !t.NoLoop {
 		x.drop(t)
-		told[t] = [][]byte{}
+		told[t] = nil
 	}
 	x.tell(told)
 }
 
 // invalidateWritten adds the messages about a change to told. They also go to the node's other clients that keep the key, because a
 // program may write on one connection of its pool, and read on another.
-func (x *Table) invalidateWritten(writer *Client, change Read, told map[*Client][][]byte) {
+func (x *Table) invalidateWritten(writer *Client, change Read, told invalidations) {
 	key := string(change.Key)
 	name := nameOf(change.Key)
 	before := len(told[writer])
