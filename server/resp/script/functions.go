@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/server/resp/script/internal/lua"
@@ -24,12 +23,9 @@ type Library struct {
 type Function struct {
 	Name        string
 	Description string // empty: none
-	Flags       []string
+	Flags       Flags
 	Script      *Script // of its library
 }
-
-// ReadOnly reports whether the function has said that it does not write.
-func (f *Function) ReadOnly() bool { return slices.Contains(f.Flags, "no-writes") }
 
 // Load compiles a library, and lets it register its functions. The error is about the library, or is that of ctx.
 func (p *Pool) Load(ctx context.Context, text string) (*Library, error) {
@@ -116,6 +112,3 @@ func (p *Pool) Call(ctx context.Context, f *Function, in Invocation, host Host) 
 	}
 	return answer, err
 }
-
-// flagNames are the flags of scripts and functions. Only the first one has a meaning here.
-var flagNames = []string{"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"}

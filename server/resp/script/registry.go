@@ -2,7 +2,6 @@ package script
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/server/resp/script/internal/lua"
@@ -119,14 +118,14 @@ func namedArguments(c lua.Call, t *lua.Table) (f Function, callback lua.Value) {
 	return f, callback
 }
 
-func functionFlags(c lua.Call, t *lua.Table) (flags []string) {
+func functionFlags(c lua.Call, t *lua.Table) (flags Flags) {
 	for i := range t.Len() {
 		c.Work(1)
 		flag := t.Item(i + 1).String()
-		if !slices.Contains(flagNames, flag) {
+		if !knownFlags.Has(flag) {
 			raiseFailure(c, "ERR unknown flag given")
 		}
-		if !slices.Contains(flags, flag) {
+		if !flags.Has(flag) {
 			flags = append(flags, flag)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/keyslot"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
+	"github.com/ringraft/ringraft/server/resp/script"
 )
 
 // The rules of the cluster port that need no view of the cluster. Clients and scripts pass the same checks.
@@ -94,15 +95,15 @@ type clusterGuard struct {
 	slot    uint16 // of the declared keys, or else of the first command that has one
 }
 
-func newClusterGuard(q Request, flags scriptFlags) (clusterGuard, error) {
+func newClusterGuard(q Request, flags script.Flags) (clusterGuard, error) {
 	switch {
 	case q.Cluster == nil:
 		return clusterGuard{}, nil
-	case flags.noCluster && q.Cluster.Strict:
+	case flags.Has("no-cluster") && q.Cluster.Strict:
 		return clusterGuard{}, wire.Error("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 	}
 	slot, err := q.Slot()
-	return clusterGuard{rules: q.Cluster, oneSlot: flags.oneSlot, slot: slot}, err
+	return clusterGuard{rules: q.Cluster, oneSlot: !flags.Has("allow-cross-slot-keys"), slot: slot}, err
 }
 
 // admit returns why the script may not call a command, in the words of Redis 7.4.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
@@ -52,11 +51,7 @@ func evalBy(find func(Client, context.Context, string) (*script.Script, error)) 
 			return err
 		}
 		in.Meter = t.client.User().SpendScript
-		if s.AllowOOM {
-			t.scriptOverdraft = op.SmallOverdraft
-		}
-		flags := scriptFlags{readOnly: s.ReadOnly || q.Has(ReadOnly), noCluster: s.NoCluster, oneSlot: s.OneSlot}
-		return t.runScript(q, s.Text, flags, r, func(host script.Host) (script.Value, error) {
+		return t.runScript(q, s.Text, s.Flags, r, func(host script.Host) (script.Value, error) {
 			return t.client.Pool().Run(t.Context(), s, in, host)
 		})
 	}
@@ -78,38 +73,31 @@ func runCallFunction(t *Tx, q Request, r *wire.Reply) error {
 	case err != nil:
 		return err
 	}
-	if q.Has(ReadOnly) && !f.ReadOnly() {
+	if q.Has(ReadOnly) && !f.Flags.Has("no-writes") {
 		return wire.Error("ERR Can not execute a script with write flag using *_ro command.")
 	}
 	in.Meter = t.client.User().SpendScript
-	if slices.Contains(f.Flags, "allow-oom") {
-		t.scriptOverdraft = op.SmallOverdraft
-	}
-	flags := scriptFlags{
-		readOnly:  f.ReadOnly(),
-		noCluster: slices.Contains(f.Flags, "no-cluster"),
-		oneSlot:   !slices.Contains(f.Flags, "allow-cross-slot-keys"),
-	}
-	return t.runScript(q, f.Script.Text, flags, r, func(host script.Host) (script.Value, error) {
+	return t.runScript(q, f.Script.Text, f.Flags, r, func(host script.Host) (script.Value, error) {
 		return t.client.Pool().Call(t.Context(), f, in, host)
 	})
 }
 
-// scriptFlags are the limits that a script or function has declared, see script.Script.
-type scriptFlags struct{ readOnly, noCluster, oneSlot bool }
-
 // runScript keeps the earlier changes of a script that raises an error, as Redis does. If the script hits a limit, nothing remains.
-func (t *Tx) runScript(q Request, text string, flags scriptFlags, r *wire.Reply, run func(script.Host) (script.Value, error)) error {
+func (t *Tx) runScript(q Request, text string, flags script.Flags, r *wire.Reply, run func(script.Host) (script.Value, error)) error {
+	if flags.Has("allow-oom") {
+		t.scriptOverdraft = op.SmallOverdraft
+	}
 	defer func() { t.scriptOverdraft = op.NoOverdraft }()
 	guard, err := newClusterGuard(q, flags)
 	if err != nil {
 		return err
 	}
-	if !flags.readOnly {
+	readOnly := q.Has(ReadOnly) || flags.Has("no-writes")
+	if !readOnly {
 		t.Locking().SetWritingScript(text)
 		defer t.Locking().SetWritingScript("")
 	}
-	host := &scriptHost{Tx: t, db: q.DB, readOnly: flags.readOnly, guard: guard, reply: t.client.NewReply(2)}
+	host := &scriptHost{Tx: t, db: q.DB, readOnly: readOnly, guard: guard, reply: t.client.NewReply(2)}
 	host.reply.MaySpoolLists = true
 	defer host.reply.Release()
 	before := t.Savepoint()
