@@ -10,9 +10,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/server"
 )
 
 // Commands returns the commands of this package.
 func Commands(con *console.Console) []*cli.Command {
-	return []*cli.Command{serverCommand(con), devCommand(con), redisServerCommand(con)}
+	return []*cli.Command{serverCommand(con, new(server.Config)), devCommand(con), redisServerCommand(con)}
 }

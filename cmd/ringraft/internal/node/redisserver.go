@@ -77,19 +77,20 @@ func runRedisServer(c *cli.Context, con *console.Console) (err error) {
 	if err := os.Chdir(conf.Dir); err != nil {
 		return console.Usagef("%w", conf.Errorf("dir", "%w", err))
 	}
-	cmd, err := serverInvocation(c, con)
+	parsed := new(server.Config)
+	cmd, err := serverInvocation(c, con, parsed)
 	if err != nil {
 		return err
 	}
 	if err := process.begin(cmd, conf); err != nil {
 		return console.Usagef("%w", err)
 	}
-	return serveAsRedis(c.Context, cmd, conf, process)
+	return serveAsRedis(c.Context, cmd, parsed, conf, process)
 }
 
 // serverInvocation returns the flags of the command server, as the environment sets them.
-func serverInvocation(parent *cli.Context, con *console.Console) (*console.Invocation, error) {
-	command := serverCommand(con)
+func serverInvocation(parent *cli.Context, con *console.Console, parsed *server.Config) (*console.Invocation, error) {
+	command := serverCommand(con, parsed)
 	set := flag.NewFlagSet(command.Name, flag.ContinueOnError)
 	for _, f := range command.Flags {
 		if err := f.Apply(set); err != nil {
@@ -111,13 +112,13 @@ func serverInvocation(parent *cli.Context, con *console.Console) (*console.Invoc
 	return &console.Invocation{Console: con, Flags: console.Flags{CLI: c}}, err
 }
 
-func serveAsRedis(ctx context.Context, cmd *console.Invocation, conf *redisconf.Config, process *redisProcess) error {
+func serveAsRedis(ctx context.Context, cmd *console.Invocation, parsed *server.Config, conf *redisconf.Config, process *redisProcess) error {
 	if conf.Has("cache") {
 		if err := cmd.CLI.Set("cache", strconv.FormatBool(conf.Cache)); err != nil {
 			return err
 		}
 	}
-	cfg, err := newServerConfig(cmd.CLI)
+	cfg, err := newServerConfig(cmd.CLI, parsed)
 	if err != nil {
 		return err
 	}

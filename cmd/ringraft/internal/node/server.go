@@ -13,7 +13,8 @@ import (
 	"github.com/ringraft/ringraft/server"
 )
 
-func serverCommand(con *console.Console) *cli.Command {
+// serverCommand gives parsed to serverFlags.
+func serverCommand(con *console.Console, parsed *server.Config) *cli.Command {
 	return &cli.Command{
 		Name:  console.ServerCommand,
 		Usage: "run one node",
@@ -36,17 +37,19 @@ Examples:
   ringraft server --address 10.0.0.1 --certs node-n1 \
     --requirepass-file password --init n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3
   ringraft server --config n1.yaml`,
-		Flags: serverFlags(),
+		Flags: serverFlags(parsed),
 		// The environment sets what the command line leaves out, and the file what both leave out.
 		Before: func(c *cli.Context) error { return cmp.Or(con.FillFromEnv(c), fillFromFile(c)) },
-		Action: con.Action(0, 0, runServer),
+		Action: con.Action(0, 0, func(ctx context.Context, cmd *console.Invocation, _ []string) error {
+			return runServer(ctx, cmd, parsed)
+		}),
 	}
 }
 
 // runServer runs the node until a signal, a failure of its own or, where that is asked
 // for, the end of standard input.
-func runServer(ctx context.Context, cmd *console.Invocation, _ []string) error {
-	cfg, err := newServerConfig(cmd.CLI)
+func runServer(ctx context.Context, cmd *console.Invocation, parsed *server.Config) error {
+	cfg, err := newServerConfig(cmd.CLI, parsed)
 	if err != nil {
 		return err
 	}
@@ -78,7 +81,7 @@ func startWithFlags(cfg server.Config) (*server.Node, error) {
 
 // warnOfUnknownVariables never logs a value, which may be a password.
 func warnOfUnknownVariables(con *console.Console, log *slog.Logger) {
-	for _, v := range con.UnknownVariables(serverFlags()) {
+	for _, v := range con.UnknownVariables(serverFlags(new(server.Config))) {
 		log.Warn("an unknown environment variable is ignored"+v.Suggestion, "variable", v.Name)
 	}
 }

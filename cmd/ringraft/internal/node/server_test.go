@@ -23,11 +23,13 @@ import (
 // parseServer returns what a server would be run with.
 func parseServer(t *testing.T, env map[string]string, args ...string) (server.Config, error) {
 	t.Helper()
-	con := &console.Console{Commands: Commands, Stdout: new(bytes.Buffer), Stderr: new(bytes.Buffer), LookupEnv: func(name string) (string, bool) { v, ok := env[name]; return v, ok }}
+	parsed := new(server.Config)
+	commands := func(con *console.Console) []*cli.Command { return []*cli.Command{serverCommand(con, parsed)} }
+	con := &console.Console{Commands: commands, Stdout: new(bytes.Buffer), Stderr: new(bytes.Buffer), LookupEnv: func(name string) (string, bool) { v, ok := env[name]; return v, ok }}
 	app := con.App()
 	var cfg server.Config
 	app.Command(console.ServerCommand).Action = func(c *cli.Context) (err error) {
-		cfg, err = newServerConfig(c)
+		cfg, err = newServerConfig(c, parsed)
 		return err
 	}
 	arranged, err := console.Arrange(app, append([]string{"ringraft", console.ServerCommand}, args...))
@@ -277,7 +279,7 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 // TestEveryFieldOfAServerHasAFlag, by which errors name it.
 func TestEveryFieldOfAServerHasAFlag(t *testing.T) {
 	t.Parallel()
-	flags := serverFlags()
+	flags := serverFlags(new(server.Config))
 	for field := range reflect.TypeFor[server.Config]().Fields() {
 		if !field.IsExported() {
 			continue
