@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/redistext"
 	"github.com/ringraft/ringraft/internal/net/loadgen"
 	"github.com/ringraft/ringraft/internal/op"
 )
@@ -41,10 +42,10 @@ func NewRESP(cfg RESP) *Sockets {
 	}
 	s := &Sockets{nodes: cfg.Nodes, timeout: cfg.Timeout, speak: speak}
 	if cfg.User != "" {
-		s.hello = append(s.hello, appendCommand(nil, []byte("AUTH"), []byte(cfg.User), []byte(cfg.Secret)))
+		s.hello = append(s.hello, redistext.AppendCommand(nil, []byte("AUTH"), []byte(cfg.User), []byte(cfg.Secret)))
 	}
 	if cfg.Read != "" {
-		s.hello = append(s.hello, appendCommand(nil, []byte("READMODE"), []byte(cfg.Read)))
+		s.hello = append(s.hello, redistext.AppendCommand(nil, []byte("READMODE"), []byte(cfg.Read)))
 	}
 	return s
 }
@@ -63,31 +64,21 @@ func (d *respDialect) append(b []byte, batch []loadgen.Request) []byte {
 		r := &batch[i]
 		switch {
 		case r.Read:
-			b = appendCommand(b, []byte("GET"), r.Key)
+			b = redistext.AppendCommand(b, []byte("GET"), r.Key)
 			continue
 		case d.pairs:
-			b = appendCommand(b, []byte("MSET"), r.Key, r.Value, appendPartner(nil, r.Key, 0), r.Value)
+			b = redistext.AppendCommand(b, []byte("MSET"), r.Key, r.Value, appendPartner(nil, r.Key, 0), r.Value)
 		case d.ttl > 0:
-			b = appendCommand(b, []byte("SET"), r.Key, r.Value, []byte("PX"), strconv.AppendInt(nil, d.ttl, 10))
+			b = redistext.AppendCommand(b, []byte("SET"), r.Key, r.Value, []byte("PX"), strconv.AppendInt(nil, d.ttl, 10))
 		default:
-			b = appendCommand(b, []byte("SET"), r.Key, r.Value)
+			b = redistext.AppendCommand(b, []byte("SET"), r.Key, r.Value)
 		}
 		d.waits = d.wait > 0
 	}
 	if d.waits {
-		b = appendCommand(b, []byte("WAIT"), strconv.AppendInt(nil, int64(d.wait), 10), strconv.AppendInt(nil, d.patience, 10))
+		b = redistext.AppendCommand(b, []byte("WAIT"), strconv.AppendInt(nil, int64(d.wait), 10), strconv.AppendInt(nil, d.patience, 10))
 	}
 	return b
-}
-
-// appendCommand appends the words of a command as an array of strings.
-func appendCommand(b []byte, words ...[]byte) []byte {
-	b = strconv.AppendInt(append(b, '*'), int64(len(words)), 10)
-	for _, word := range words {
-		b = strconv.AppendInt(append(b, "\r\n$"...), int64(len(word)), 10)
-		b = append(append(b, "\r\n"...), word...)
-	}
-	return append(b, "\r\n"...)
 }
 
 // readAll reads the answers. With a WAIT, writes have no answer before its own.

@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/redistext"
 )
 
 // A disposable import need not be able to resume. So it sends commands as plain pipelines, without the transactions of the journal, and
@@ -209,18 +210,8 @@ func (p *pipe) add(c command) error {
 }
 
 func (k *chunk) add(c command) {
-	k.text = appendLength(k.text, '*', len(c.args))
-	for _, arg := range c.args {
-		k.text = appendLength(k.text, '$', len(arg))
-		k.text = append(k.text, arg...)
-		k.text = append(k.text, "\r\n"...)
-	}
+	k.text = redistext.AppendCommand(k.text, c.args...)
 	k.commands++
-}
-
-func appendLength(text []byte, kind byte, n int) []byte {
-	text = strconv.AppendInt(append(text, kind), int64(n), 10)
-	return append(text, "\r\n"...)
 }
 
 func (p *pipe) send() error {

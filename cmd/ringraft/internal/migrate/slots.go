@@ -3,9 +3,9 @@ package migrate
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/redistext"
 	"github.com/ringraft/ringraft/internal/redis/keyslot"
 )
 
@@ -22,21 +22,15 @@ func (s *slotSet) hasKey(name []byte) bool { return s == nil || s[slotOf(name)] 
 // first returns the lowest slot, or -1.
 func (s *slotSet) first() int { return slices.Index(s[:], true) }
 
-// addRange adds a slot such as 7, or a range such as 0-5460. It returns the number of slots.
-func (s *slotSet) addRange(text string) (int, error) {
-	low, high, isRange := strings.Cut(text, "-")
-	if !isRange {
-		high = low
+// add returns the number of slots in the ranges.
+func (s *slotSet) add(ranges []redistext.Range) (count int) {
+	for _, r := range ranges {
+		for slot := r.First; slot <= r.Last; slot++ {
+			s[slot] = true
+			count++
+		}
 	}
-	from, badLow := strconv.Atoi(low)
-	to, badHigh := strconv.Atoi(high)
-	if badLow != nil || badHigh != nil || from > to || to >= redisSlots {
-		return 0, fmt.Errorf("%.40q is no range of slots", text)
-	}
-	for slot := from; slot <= to; slot++ {
-		s[slot] = true
-	}
-	return to - from + 1, nil
+	return count
 }
 
 // String returns ranges such as 0-99,200-200. The journal stores this form.

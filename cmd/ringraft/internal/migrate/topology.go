@@ -13,6 +13,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/ringraft/ringraft/cmd/ringraft/internal/redistext"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
@@ -52,30 +53,20 @@ func (s Source) askNode(ctx context.Context, node Server) (l layout, migrating b
 }
 
 func (s Source) parseNodes(text string) (l layout, migrating bool, err error) {
-	const firstSlotField = 8
 	l = layout{Source: s, nodes: map[string]Server{}}
+	seedHost, _, _ := net.SplitHostPort(s.Address)
 	covered := 0
 	for line := range strings.Lines(strings.TrimSpace(text)) {
-		fields := strings.Fields(line)
-		if len(fields) < firstSlotField {
-			return l, false, fmt.Errorf("%.80q describes no node", line)
+		node, err := redistext.ParseNode(line, seedHost)
+		if err != nil {
+			return l, false, err
 		}
-		id := fields[0]
-		l.nodes[id] = s.nodeAt(fields[1])
-		slots := new(slotSet)
-		for _, field := range fields[firstSlotField:] {
-			if strings.HasPrefix(field, "[") {
-				migrating = true
-				continue
-			}
-			added, err := slots.addRange(field)
-			if err != nil {
-				return l, false, err
-			}
-			covered += added
-		}
-		if slots.first() >= 0 {
-			l.shards = append(l.shards, shard{Server: l.nodes[id], scope: scope{s.Databases, slots}, node: id})
+		migrating = migrating || node.Migrating
+		l.nodes[node.ID] = s.serverOf(node, seedHost)
+		if len(node.Slots) > 0 {
+			slots := new(slotSet)
+			covered += slots.add(node.Slots)
+			l.shards = append(l.shards, shard{Server: l.nodes[node.ID], scope: scope{s.Databases, slots}, node: node.ID})
 		}
 	}
 	if covered != redisSlots {
@@ -85,24 +76,19 @@ func (s Source) parseNodes(text string) (l layout, migrating bool, err error) {
 	return l, migrating, nil
 }
 
-// nodeAt returns the server for a field IP:PORT@BUSPORT[,HOSTNAME[,…]]. It gets the login of the node that the user has named.
-func (s Source) nodeAt(field string) Server {
-	endpoint, rest, _ := strings.Cut(field, ",")
-	hostname, _, _ := strings.Cut(rest, ",")
-	endpoint, _, _ = strings.Cut(endpoint, "@")
-	colon := strings.LastIndexByte(endpoint, ':')
-	seedHost, _, _ := net.SplitHostPort(s.Address)
-	node := s.Server
-	node.Address = net.JoinHostPort(cmp.Or(endpoint[:max(colon, 0)], seedHost), endpoint[colon+1:]) // a lone node does not know its IP
+// serverOf gives a node the login of the one that the user has named.
+func (s Source) serverOf(node redistext.Node, seedHost string) Server {
+	found := s.Server
+	found.Address = node.Address
 	if s.TLS == nil {
-		return node
+		return found
 	}
-	if hostname == "" && net.ParseIP(seedHost) == nil { // certificates seldom list IPs
-		hostname = seedHost
+	if node.Hostname == "" && net.ParseIP(seedHost) == nil { // certificates seldom list IPs
+		node.Hostname = seedHost
 	}
-	node.TLS = s.TLS.Clone()
-	node.TLS.ServerName = cmp.Or(s.TLS.ServerName, hostname)
-	return node
+	found.TLS = s.TLS.Clone()
+	found.TLS.ServerName = cmp.Or(s.TLS.ServerName, node.Hostname)
+	return found
 }
 
 // confirm returns nil if all masters of a Redis Cluster agree with the layout, and none migrates a slot.
