@@ -15,8 +15,8 @@ import (
 // caller that became idle last.
 type dispatcher struct {
 	*openLoop
-	inboxes sync.Pool     // of empty channels for idle
-	parked  chan struct{} // has a token after a caller has joined an empty idle
+	inboxes sync.Pool    // of empty channels for idle
+	parked  tasks.Signal // a caller has joined an empty idle
 
 	mu    sync.Mutex
 	idle  []chan time.Duration // a stack; a caller receives the time at which its request was due
@@ -24,7 +24,7 @@ type dispatcher struct {
 }
 
 func newDispatcher(loop *openLoop) *dispatcher {
-	d := &dispatcher{openLoop: loop, parked: make(chan struct{}, 1)}
+	d := &dispatcher{openLoop: loop, parked: tasks.NewSignal()}
 	d.inboxes.New = func() any { return make(chan time.Duration, 1) }
 	return d
 }
@@ -67,10 +67,7 @@ func (d *dispatcher) park(inbox chan time.Duration) bool {
 	}
 	d.idle = append(d.idle, inbox)
 	if len(d.idle) == 1 {
-		select {
-		case d.parked <- struct{}{}:
-		default:
-		}
+		d.parked.Send()
 	}
 	return true
 }

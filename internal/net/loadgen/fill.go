@@ -1,11 +1,13 @@
 package loadgen
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
@@ -22,24 +24,22 @@ const (
 // Fill stores every key. It calls done with the number of new keys. It repeats writes that failed,
 // because storing a key twice does no harm.
 func (l *Load) Fill(ctx context.Context, done func(keys int)) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
 	size := min(fillRequests, MaxBatch, max(1, fillBytes/max(1, l.Work.sizes.longest)))
-	var wg sync.WaitGroup
+	callers, healthy := errgroup.WithContext(ctx)
 	for n := range fillers {
-		wg.Go(func() {
-			for first := n * size; first < l.Work.keys.Len() && ctx.Err() == nil; first += fillers * size {
+		callers.Go(func() error {
+			for first := n * size; first < l.Work.keys.Len() && healthy.Err() == nil; first += fillers * size {
 				last := min(first+size, l.Work.keys.Len())
-				if err := l.fillBatch(ctx, n, first, last); err != nil {
-					stop(fmt.Errorf("putting keys: %w", err))
-					return
+				if err := l.fillBatch(healthy, n, first, last); err != nil {
+					return fmt.Errorf("putting keys: %w", err)
 				}
 				done(last - first)
 			}
+			return nil
 		})
 	}
-	wg.Wait()
-	return context.Cause(ctx)
+	err := callers.Wait()
+	return cmp.Or(context.Cause(ctx), err)
 }
 
 // fillBatch puts the keys from first to end, exclusive.

@@ -2,8 +2,9 @@ package bench
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/internal/net/loadgen"
@@ -11,10 +12,9 @@ import (
 
 // Watchers follow all keys of a load.
 type Watchers struct {
-	events atomic.Int64
-	failed atomic.Pointer[error]
-	stop   context.CancelFunc
-	wg     sync.WaitGroup
+	events  atomic.Int64
+	stop    context.CancelFunc
+	watches errgroup.Group
 }
 
 // Watch starts n watches.
@@ -22,13 +22,14 @@ func Watch(ctx context.Context, cl *client.Client, n int) *Watchers {
 	w := new(Watchers)
 	ctx, w.stop = context.WithCancel(ctx)
 	for range n {
-		w.wg.Go(func() {
+		w.watches.Go(func() error {
 			for _, err := range cl.Watch(ctx, string(loadgen.AppendKey(nil, 1)[:6]), client.WatchPrefix()) {
 				if err != nil && ctx.Err() == nil {
-					w.failed.Store(&err)
+					return err
 				}
 				w.events.Add(1)
 			}
+			return nil
 		})
 	}
 	return w
@@ -40,9 +41,5 @@ func (w *Watchers) Events() int64 { return w.events.Load() }
 // Close ends the watches, and returns the error of one that ended before.
 func (w *Watchers) Close() error {
 	w.stop()
-	w.wg.Wait()
-	if err := w.failed.Load(); err != nil {
-		return *err
-	}
-	return nil
+	return w.watches.Wait()
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/ringraft/ringraft/internal/redis/rdb"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // This file speaks to a master as its replica. It announces no port, so Sentinel cannot promote it.
@@ -29,10 +30,10 @@ var errNoPSYNC = errors.New("the source refuses PSYNC")
 // replication is one connection.
 type replication struct {
 	commandReader
-	history  string        // the replication id
-	full     bool          // a dump comes first
-	applied  atomic.Int64  // the offset that is acknowledged
-	advanced chan struct{} // signals a change of applied
+	history  string       // the replication id
+	full     bool         // a dump comes first
+	applied  atomic.Int64 // the offset that is acknowledged
+	advanced tasks.Signal // applied has changed
 	ctx      context.Context
 	stop     context.CancelFunc
 	work     sync.WaitGroup
@@ -45,7 +46,7 @@ func (s Server) replicate(ctx context.Context, psync string, from progress) (*re
 	if err != nil {
 		return nil, err
 	}
-	r := &replication{spool: newSpool(), history: from.History, advanced: make(chan struct{}, 1)}
+	r := &replication{spool: newSpool(), history: from.History, advanced: tasks.NewSignal()}
 	r.commandReader = commandReader{in: bufio.NewReaderSize(r.spool, batchBytes), offset: from.Offset, db: from.DB}
 	r.ctx, r.stop = context.WithCancel(ctx)
 	context.AfterFunc(r.ctx, func() { conn.Close() })
@@ -70,10 +71,7 @@ func (s Server) replicate(ctx context.Context, psync string, from progress) (*re
 // acknowledge reports an offset to the source at once, since its clients may be in WAIT.
 func (r *replication) acknowledge(offset int64) {
 	r.applied.Store(offset)
-	select {
-	case r.advanced <- struct{}{}:
-	default:
-	}
+	r.advanced.Send()
 }
 
 // sendAcknowledgements also repeats the offset, which keeps the connection alive. The reader notices a broken connection.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server/transfer"
 )
@@ -103,14 +105,13 @@ func (k *keyspace) fingerprints(ctx context.Context, keys []Key, held bool) (all
 // compare reads keys on both sides, and adds or removes suspects.
 func (v *verifier) compare(ctx context.Context, keys []Key) error {
 	var theirs []fingerprint
-	failed := make(chan error, 1)
-	go func() {
-		var err error
+	var reading errgroup.Group
+	reading.Go(func() (err error) {
 		theirs, err = v.theirs.fingerprints(ctx, keys, false)
-		failed <- err
-	}()
+		return err
+	})
 	ours, err := v.ours.fingerprints(ctx, keys, v.journal.Phase != "")
-	err = cmp.Or(<-failed, err)
+	err = cmp.Or(reading.Wait(), err)
 	for i := 0; i < len(keys) && err == nil; i++ {
 		s := cmp.Or(v.suspects[keys[i]], new(suspect))
 		if v.suspects[keys[i]] = s; s.add(theirs[i], ours[i]) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/sys/tempfile"
 	"github.com/ringraft/ringraft/server/transfer/archive"
 	"github.com/ringraft/ringraft/server/transfer/backup"
@@ -120,17 +121,11 @@ func createTemp() (*tempfile.File, error) {
 
 func spoolStdin(ctx context.Context, cmd *console.Invocation) (backupFile, error) {
 	return spool("the standard input", func(w io.Writer) error {
-		copied := make(chan error, 1)
-		go func() { // a read cannot be interrupted, so this may last until the process ends
+		failure, interruption := tasks.Await(ctx, new(tasks.Group), func() error { // the read may last until the process ends
 			_, err := io.Copy(w, cmd.Stdin)
-			copied <- err
-		}()
-		select {
-		case err := <-copied:
 			return err
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+		})
+		return cmp.Or(failure, interruption)
 	})
 }
 

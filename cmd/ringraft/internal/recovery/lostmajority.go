@@ -8,10 +8,10 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/sys/dial"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/storage"
@@ -48,19 +48,12 @@ const silencePatience = 2 * time.Second
 func checkSilent(m placement.Map) error {
 	dialer := dial.New()
 	defer dialer.Close()
-	var asking sync.WaitGroup
 	answers := make([]string, len(m.Nodes))
-	for i, n := range m.Nodes {
-		if n.State != placement.Lost {
-			continue
+	tasks.InParallel(m.Nodes, func(i int, n placement.Node) {
+		if n.State == placement.Lost && listens(dialer, n.Peer) {
+			answers[i] = n.ID + " at " + n.Peer
 		}
-		asking.Go(func() {
-			if listens(dialer, n.Peer) {
-				answers[i] = n.ID + " at " + n.Peer
-			}
-		})
-	}
-	asking.Wait()
+	})
 	if answers = slices.DeleteFunc(answers, func(s string) bool { return s == "" }); len(answers) > 0 {
 		return fmt.Errorf("not lost, because they answer: %s; start this node again, and see ringraft cluster status; if a node is left of a cluster without majority, name it in --others", strings.Join(answers, ", "))
 	}

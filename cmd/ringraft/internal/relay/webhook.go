@@ -19,6 +19,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 const (
@@ -143,9 +144,7 @@ func (w *webhook) awaitPause(ctx context.Context) error {
 		if left <= 0 {
 			return nil
 		}
-		select {
-		case <-time.After(left):
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, left) {
 			return ctx.Err()
 		}
 	}
