@@ -16,7 +16,7 @@ func Abort(ctx context.Context, c *Cluster, confirm func(cluster string) error) 
 	if err := j.checkAbortable(); err != nil {
 		return err
 	}
-	doomed, err := c.planReset(ctx)
+	doomed, err := c.planReset(ctx, scope{})
 	if err != nil {
 		return err
 	}

@@ -186,7 +186,7 @@ func (c *checker) checkTarget(ctx context.Context) error {
 	if err := c.inventory.Check(nil, false); err != nil {
 		c.problem("%v", err)
 	}
-	doomed, err := c.target.planReset(ctx)
+	doomed, err := c.target.planReset(ctx, scope{})
 	if doomed.forbidden != nil {
 		c.problem("the cluster is not empty, and %v", doomed.forbidden)
 	} else if !doomed.isEmpty() {

@@ -41,20 +41,14 @@ func (p *progress) holdPart(part *rdb.Part) {
 
 // holdTime turns the time at args[i] into a held deadline in ms. unit is EX, PX, EXAT or PXAT. It returns false if there is no such time.
 func (p *progress) holdTime(c *command, i int, unit string, now int64) bool {
-	if i >= len(c.args) || !slices.Contains([]string{"EX", "PX", "EXAT", "PXAT"}, unit) {
+	if i >= len(c.args) {
 		return false
 	}
-	n, err := strconv.ParseInt(string(c.args[i]), 10, 64)
-	if err != nil || n <= 0 || n > helddeadline.Until {
+	deadline := deadlineOf(unit, c.args[i], helddeadline.Until, now)
+	if deadline < 0 {
 		return false
 	}
-	if unit[0] == 'E' {
-		n *= 1000
-	}
-	if len(unit) == 2 {
-		n += now
-	}
-	c.args[i] = strconv.AppendInt(nil, p.hold(n), 10)
+	c.args[i] = strconv.AppendInt(nil, p.hold(deadline), 10)
 	return true
 }
 

@@ -185,7 +185,7 @@ func (m *move) planDeletion(ctx context.Context) (deletion, error) {
 	if m.Replace {
 		return m.cluster.planReplace(ctx, scope{})
 	}
-	doomed, err := m.cluster.planReset(ctx)
+	doomed, err := m.cluster.planReset(ctx, scope{})
 	if err == nil && !doomed.isEmpty() {
 		err = fmt.Errorf("the cluster is not empty: it has %v; add --replace to delete them, in all databases, or use ringraft import --db", doomed)
 	}

@@ -125,7 +125,7 @@ func (f *follower) admit(ctx context.Context, parts dataset) error {
 // discardCopy deletes this shard's earlier copy. No rule forbids that, since the source's keys come back.
 func (f *follower) discardCopy(ctx context.Context) error {
 	j := f.journal
-	doomed, err := j.cluster.planResetOf(ctx, j.scope)
+	doomed, err := j.cluster.planReset(ctx, j.scope)
 	if err != nil {
 		return err
 	}

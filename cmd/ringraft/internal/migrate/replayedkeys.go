@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -57,7 +58,7 @@ func (c command) overwrite(now int64, limits op.Limits) (rdb.Part, bool) {
 		p.Value = c.args[2]
 	case len(c.args) == 5 && string(name) == "SET":
 		p.Value = c.args[2]
-		p.Deadline = deadlineOf(c.args[3], c.args[4], now)
+		p.Deadline = deadlineOf(strings.ToUpper(string(c.args[3])), c.args[4], helddeadline.From, now)
 	default:
 		return p, false
 	}
@@ -65,21 +66,20 @@ func (c command) overwrite(now int64, limits op.Limits) (rdb.Part, bool) {
 	return p, p.Deadline >= 0 && transfer.Check(transfer.Key{Part: &p}, limits) == nil
 }
 
-// deadlineOf returns -1 unless the arguments are an option of SET with a valid time.
-func deadlineOf(option, number []byte, now int64) int64 {
-	n, err := strconv.ParseInt(string(number), 10, 64)
-	if err != nil || n <= 0 || n > helddeadline.From {
+// deadlineOf returns -1 unless the arguments are an option of SET and a number from 1 to most.
+func deadlineOf(option string, number []byte, most, now int64) int64 {
+	if !slices.Contains([]string{"EX", "PX", "EXAT", "PXAT"}, option) {
 		return -1
 	}
-	switch strings.ToUpper(string(option)) {
-	case "PXAT":
-		return n
-	case "EXAT":
-		return n * 1000
-	case "PX":
-		return now + n
-	case "EX":
-		return now + n*1000
+	n, err := strconv.ParseInt(string(number), 10, 64)
+	if err != nil || n <= 0 || n > most {
+		return -1
 	}
-	return -1
+	if option[0] == 'E' {
+		n *= 1000
+	}
+	if !strings.HasSuffix(option, "AT") {
+		n += now
+	}
+	return n
 }

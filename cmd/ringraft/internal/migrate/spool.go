@@ -18,12 +18,19 @@ type spool struct {
 	mu       sync.Mutex
 	changed  sync.Cond
 	segments []*segment
-	err      error // for the reader, after the last byte
+	unread   position // it stays in the first segment, because Read drops each one at its end
+	err      error    // for the reader, after the last byte
 }
 
 type segment struct {
-	file          *tempfile.File
-	read, written int64
+	file    *tempfile.File
+	written int64
+}
+
+// position is a place in a spool.
+type position struct {
+	segment int
+	offset  int64
 }
 
 func newSpool() *spool {
@@ -65,45 +72,42 @@ func (s *spool) lastLocked() (*segment, error) {
 func (s *spool) Read(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.segments) == 0 || s.segments[0].read == s.segments[0].written {
+	n, err := s.readLocked(&s.unread, b)
+	if s.unread.segment > 0 {
+		err = s.segments[0].file.Close()
+		s.segments = s.segments[1:]
+		s.unread = position{}
+	}
+	return n, err
+}
+
+// readLocked waits for bytes at a position, and moves that behind them.
+func (s *spool) readLocked(at *position, b []byte) (int, error) {
+	for at.segment == len(s.segments) || at.offset == s.segments[at.segment].written {
 		if s.err != nil {
 			return 0, s.err
 		}
 		s.changed.Wait()
 	}
-	first := s.segments[0]
-	n, err := first.file.ReadAt(b[:min(int64(len(b)), first.written-first.read)], first.read)
-	if first.read += int64(n); first.read == first.written && first.written >= segmentBytes {
-		s.segments, err = s.segments[1:], first.file.Close()
+	current := s.segments[at.segment]
+	n, err := current.file.ReadAt(b[:min(int64(len(b)), current.written-at.offset)], at.offset)
+	at.offset += int64(n)
+	if at.offset == current.written && current.written >= segmentBytes {
+		*at = position{segment: at.segment + 1}
 	}
 	return n, err
 }
 
 // preview reads a spool from its first byte, and consumes nothing. The spool's reader must wait meanwhile, within the first segment.
 type preview struct {
-	spool   *spool
-	segment int
-	offset  int64
+	spool *spool
+	at    position
 }
 
 func (p *preview) Read(b []byte) (int, error) {
-	s := p.spool
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for p.segment == len(s.segments) || p.offset == s.segments[p.segment].written {
-		if s.err != nil {
-			return 0, s.err
-		}
-		s.changed.Wait()
-	}
-	current := s.segments[p.segment]
-	n, err := current.file.ReadAt(b[:min(int64(len(b)), current.written-p.offset)], p.offset)
-	p.offset += int64(n)
-	if p.offset == current.written && current.written >= segmentBytes {
-		p.segment++
-		p.offset = 0
-	}
-	return n, err
+	p.spool.mu.Lock()
+	defer p.spool.mu.Unlock()
+	return p.spool.readLocked(&p.at, b)
 }
 
 // end must follow the last Write.
