@@ -261,9 +261,7 @@ Examples:
 		Action: con.Action(1, 1, func(ctx context.Context, cmd *console.Invocation, args []string) error {
 			endpoints, timeout, out := cmd.Endpoints(), cmd.Duration("timeout", console.MinTimeout, console.MaxTimeout), cmd.CLI.String("out")
 			token, err := certs.ParseToken(args[0])
-			if err != nil {
-				cmd.Reject(console.Usagef("TOKEN: %w", err))
-			}
+			cmd.Check("TOKEN", err)
 			if cmd.UsageErr != nil {
 				return cmd.UsageErr
 			}

@@ -112,10 +112,7 @@ func withRuleFlags(cmd *console.Invocation, r rule.Rule) rule.Rule {
 		}
 	}
 	if cmd.CLI.IsSet("max-bytes") {
-		var err error
-		if r.MaxBytes, err = placement.ParseSize(cmd.CLI.String("max-bytes")); err != nil {
-			cmd.Reject(console.Usagef("--max-bytes: %w", err))
-		}
+		r.MaxBytes = cmd.Size("max-bytes")
 	}
 	if cmd.CLI.IsSet("no-flush") {
 		r.NoFlush = cmd.CLI.Bool("no-flush")

@@ -134,9 +134,7 @@ func (b *benchRun) readTarget(f *console.Flags) {
 func (b *benchRun) readWork(f *console.Flags) {
 	reads := readShare(f)
 	keys, err := loadgen.NewKeys(f.Int("keys", 1, loadgen.MaxKeys), f.CLI.Float64("zipf"))
-	if err != nil {
-		f.Reject(console.Usagef("--zipf: %w", err))
-	}
+	f.Check("--zipf", err)
 	sizes, err := loadgen.ParseSizes(f.CLI.String("value-size"))
 	if err != nil {
 		f.Reject(console.Usagef("--value-size %w", err))

@@ -35,6 +35,13 @@ func (f *Flags) Reject(err error) {
 	}
 }
 
+// Check rejects err, unless it is nil. what names the flag or argument that has caused it.
+func (f *Flags) Check(what string, err error) {
+	if err != nil {
+		f.Reject(Usagef("%s: %w", what, err))
+	}
+}
+
 // Int returns the value of a flag, which must lie between low and high.
 func (f *Flags) Int(name string, low, high int) int {
 	n := f.CLI.Int(name)
@@ -85,9 +92,7 @@ func (f *Flags) TLS() *tls.Config {
 		return nil
 	}
 	cfg, err := client.LoadCerts(dir, nil)
-	if err != nil {
-		f.Reject(Usagef("--certs: %w", err))
-	}
+	f.Check("--certs", err)
 	return cfg
 }
 
@@ -219,9 +224,7 @@ const ServerCommand = "server"
 // Size returns the bytes that a flag gives, for example as 64MiB.
 func (f *Flags) Size(name string) int64 {
 	size, err := placement.ParseSize(f.CLI.String(name))
-	if err != nil {
-		f.Reject(Usagef("--%s: %w", name, err))
-	}
+	f.Check("--"+name, err)
 	return size
 }
 

@@ -64,16 +64,14 @@ Examples:
 }
 
 func migrateCheck(ctx context.Context, cmd *console.Invocation, args []string) error {
-	sources, err := redisSources(cmd, args)
-	if err != nil {
-		return err
-	}
+	sources := redisSources(cmd, args)
 	keys := cmd.Int("sample", 0, 1<<30)
 	if cmd.UsageErr != nil {
 		return cmd.UsageErr
 	}
 	var target *migrate.Cluster
 	if cmd.CLI.Bool("cluster") {
+		var err error
 		if target, err = migrationCluster(ctx, cmd); err != nil {
 			return err
 		}
@@ -129,10 +127,7 @@ Examples:
 }
 
 func migrateFollow(ctx context.Context, cmd *console.Invocation, args []string) error {
-	sources, err := redisSources(cmd, args)
-	if err != nil {
-		return err
-	}
+	sources := redisSources(cmd, args)
 	follow := migrate.Follow{
 		From: sources, Replace: cmd.CLI.Bool("replace"), Scan: cmd.CLI.Bool("scan"), PSYNC: cmd.CLI.String("psync"), Report: statusPrinter(cmd),
 	}
@@ -253,10 +248,7 @@ Examples:
 }
 
 func migrateVerify(ctx context.Context, cmd *console.Invocation, args []string) error {
-	sources, err := redisSources(cmd, args)
-	if err != nil {
-		return err
-	}
+	sources := redisSources(cmd, args)
 	cluster, err := migrationCluster(ctx, cmd)
 	if err != nil {
 		return err
@@ -350,19 +342,17 @@ Examples:
 }
 
 func migrateBack(ctx context.Context, cmd *console.Invocation, args []string) error {
-	sources, err := redisSources(cmd, args)
+	sources := redisSources(cmd, args)
+	if len(sources) > 1 {
+		cmd.Reject(console.Usagef("back writes to one Redis; run it once for each, with its DB=URL"))
+	}
+	cluster, err := migrationCluster(ctx, cmd)
 	if err != nil {
 		return err
 	}
-	if len(sources) > 1 {
-		return console.Usagef("back writes to one Redis; run it once for each, with its DB=URL")
-	}
 	back := migrate.Back{To: sources[0], Replace: cmd.CLI.Bool("replace"), Report: statusPrinter(cmd)}
 	back.Confirm = func(cluster string) error { return cmd.Confirm(ctx, cluster) }
-	cluster, err := migrationCluster(ctx, cmd)
-	if err == nil {
-		err = back.Run(ctx, cluster)
-	}
+	err = back.Run(ctx, cluster)
 	if err == nil {
 		cmd.Note("%s has all writes up to the interrupt", back.To.Address)
 	}

@@ -40,22 +40,26 @@ func redisTLSFlags() []cli.Flag {
 	}
 }
 
-// redisSources returns the sources that the arguments and flags name, or a usage error.
-func redisSources(cmd *console.Invocation, args []string) (migrate.Sources, error) {
-	var sources migrate.Sources
+// redisSources returns the sources that the arguments and flags name, or rejects them.
+func redisSources(cmd *console.Invocation, args []string) migrate.Sources {
+	sources, err := parseSources(cmd, args)
+	if err != nil {
+		cmd.Reject(console.Usagef("%w", err))
+	}
+	return sources
+}
+
+func parseSources(cmd *console.Invocation, args []string) (sources migrate.Sources, _ error) {
 	for _, arg := range args {
 		s, err := parseSource(cmd, arg)
 		if err == nil {
 			sources, err = sources.Add(s)
 		}
 		if err != nil {
-			return nil, console.Usagef("%w", err)
+			return nil, err
 		}
 	}
-	if err := applyTLSFlags(cmd, sources); err != nil {
-		return nil, console.Usagef("%w", err)
-	}
-	return sources, nil
+	return sources, applyTLSFlags(cmd, sources)
 }
 
 func parseSource(cmd *console.Invocation, arg string) (migrate.Source, error) {
