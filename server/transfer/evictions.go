@@ -60,16 +60,8 @@ func WatchEvictions(c Cluster, placed placement.Map, nodes []clusterop.NodeStatu
 // ListIn adds all further names to a file, which may be nil.
 func (e *Evictions) ListIn(file *KeyFile) { e.names.setFile(file) }
 
-// IgnoreOtherQuotas leaves out the keys under quotas of other databases than db. A cache at its quota evicts all the time, whatever is
+// IgnoreQuotas leaves out the keys under the quotas whose prefixes isOther accepts. A cache at its quota evicts all the time, whatever is
 // loaded beside it. Call it before the load.
-func (e *Evictions) IgnoreOtherQuotas(ctx context.Context, db int) error {
-	return e.IgnoreQuotas(ctx, func(prefix string) bool {
-		of, _ := database.Split([]byte(prefix))
-		return of != db
-	})
-}
-
-// IgnoreQuotas is IgnoreOtherQuotas for the quotas whose prefixes isOther accepts.
 func (e *Evictions) IgnoreQuotas(ctx context.Context, isOther func(prefix string) bool) error {
 	nodes, err := e.status(ctx)
 	if err != nil {

@@ -38,7 +38,7 @@ type Sockets struct {
 	nodes   []string
 	timeout time.Duration // for connecting, and, but for an eighth more, for a batch
 	speak   func() dialect
-	hello   []command // for each new connection, each of which is answered with +OK
+	hello   [][]byte // commands for each new connection, each of which is answered with +OK
 }
 
 // Caller returns a caller with its own connection. It dials at the first batch, and again after a
@@ -48,7 +48,7 @@ func (s *Sockets) Caller(n int) loadgen.Caller {
 }
 
 func (s *Sockets) socketTo(node string) *socket {
-	return &socket{node: node, timeout: s.timeout, tls: s.TLS, hello: s.hello, dialect: s.speak()}
+	return &socket{node: node, store: s, dialect: s.speak()}
 }
 
 // HasOwnConnections implements [loadgen.Store].
@@ -62,10 +62,8 @@ func (s *Sockets) Group([]byte) int { return 0 }
 
 type socket struct {
 	dialect
-	node    string
-	timeout time.Duration
-	tls     *tls.Config
-	hello   []command
+	node  string
+	store *Sockets
 	// oneOfMany says that its caller writes to other sockets before it reads.
 	oneOfMany bool
 
@@ -74,9 +72,6 @@ type socket struct {
 	in       *bufio.Reader
 	out      []byte
 }
-
-// command is a command of Redis, as it is sent.
-type command []byte
 
 var errUnanswered = errors.New("no answer yet")
 
@@ -115,11 +110,11 @@ func (s *socket) connect(ctx context.Context) error {
 	if s.conn != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	ctx, cancel := context.WithTimeout(ctx, s.store.timeout)
 	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", s.node)
-	if err == nil && s.tls != nil {
-		conn, err = stream.Secure(ctx, conn, s.node, s.tls)
+	if err == nil && s.store.TLS != nil {
+		conn, err = stream.Secure(ctx, conn, s.node, s.store.TLS)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", op.Unavailable("connecting to %s", s.node), err)
@@ -136,7 +131,7 @@ func (s *socket) greet() error {
 	if err := s.setDeadline(); err != nil {
 		return err
 	}
-	for _, c := range s.hello {
+	for _, c := range s.store.hello {
 		if _, err := s.conn.Write(c); err != nil {
 			return err
 		}
@@ -167,11 +162,11 @@ func (s *socket) write(batch []loadgen.Request) error {
 // setDeadline gives a batch its time. It may be an eighth longer: to change the deadline
 // for every batch would cost more than to write it.
 func (s *socket) setDeadline() error {
-	least := time.Now().Add(s.timeout)
+	least := time.Now().Add(s.store.timeout)
 	if !s.deadline.Before(least) {
 		return nil
 	}
-	s.deadline = least.Add(s.timeout / 8)
+	s.deadline = least.Add(s.store.timeout / 8)
 	return s.conn.SetDeadline(s.deadline)
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/lru"
-	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/server/transfer"
 	"github.com/ringraft/ringraft/server/transfer/headroom"
 )
@@ -22,9 +21,7 @@ import (
 type planner struct {
 	plan     *Plan
 	scope    Scope
-	placed   placement.Map
 	at       int64 // the time of the past
-	budget   *budget
 	progress func(keys int)
 	guard    *headroom.Guard // may be nil
 	released releasedKeys
@@ -37,7 +34,7 @@ type planner struct {
 
 func (p *planner) run(ctx context.Context, past Past) error {
 	p.live = &survey{client: p.plan.client, scope: p.scope, spool: p.plan.schedule.spool, progress: p.progress}
-	if err := p.live.run(ctx, p.placed); err != nil {
+	if err := p.live.run(ctx, p.plan.placed); err != nil {
 		return err
 	}
 	if err := p.readClock(ctx); err != nil {
@@ -55,7 +52,7 @@ func (p *planner) run(ctx context.Context, past Past) error {
 	if err := p.finish(); err != nil {
 		return err
 	}
-	return p.budget.check(ctx, p.plan.client)
+	return p.plan.budget.check(ctx, p.plan.client)
 }
 
 // copiesOfBatch is how often a batch is in memory while it is sent.
@@ -98,7 +95,7 @@ func (p *planner) visit(ctx context.Context, slot uint16, records []op.Adopted) 
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	past, err := transfer.NewSlot(transfer.Instant{Hash: p.placed.Hash, Time: p.at}, records, p.scope.covers)
+	past, err := transfer.NewSlot(transfer.Instant{Hash: p.plan.placed.Hash, Time: p.at}, records, p.scope.covers)
 	if err != nil {
 		return err
 	}
@@ -150,7 +147,7 @@ func (p *planner) compareSlot(slot uint16, past *transfer.Slot) error {
 	if err != nil {
 		return err
 	}
-	p.plan.schedule.setGroup(p.placed.Slots[slot])
+	p.plan.schedule.setGroup(p.plan.placed.Slots[slot])
 	for _, key := range past.Keys {
 		if database.IsMigrationKey(key) { // no import could continue from there
 			continue
@@ -242,7 +239,7 @@ func (p *planner) planWrite(c *comparison, ifAbsent bool) error {
 		return fmt.Errorf("%s has %d bytes: %w", transfer.Describe(c.key), c.wanted.Bytes, err)
 	}
 	o := op.Replace{Key: c.key, Image: op.ImageOf(c.past, c.key, c.rec), IfAbsent: ifAbsent}
-	limits := p.placed.Limits()
+	limits := p.plan.placed.Limits()
 	if err := checkSize(c, o, limits); err != nil {
 		return err
 	}
@@ -251,15 +248,15 @@ func (p *planner) planWrite(c *comparison, ifAbsent bool) error {
 	}
 	o.Key = c.target
 	growth := c.wanted.Bytes - c.live.Bytes
-	compresses := !c.rec.Tree && p.budget.savings.Compresses(c.target, c.rec.Value)
+	compresses := !c.rec.Tree && p.plan.budget.savings.Compresses(c.target, c.rec.Value)
 	stored := p.stored[string(c.key)]
 	if compresses && stored > 0 { // it will probably shrink as it did then
 		growth -= lru.Cost(len(c.target), len(c.rec.Value)) - lru.Cost(len(c.target), stored)
 	}
 	when := p.plan.schedule.addWrite(o, op.TypeOf(c.rec), growth)
-	p.budget.add(c.target, when, growth)
+	p.plan.budget.add(c.target, when, growth)
 	if compresses && when == values {
-		p.budget.savings.Add(c.target, c.rec.Value, stored)
+		p.plan.budget.savings.Add(c.target, c.rec.Value, stored)
 	}
 	p.plan.estimated = p.plan.estimated || compresses
 	return nil
@@ -300,7 +297,7 @@ func (p *planner) planDeletion(key []byte, live op.Summary) {
 	default:
 		p.report(Delete, c)
 		p.plan.schedule.add(freeing, op.Replace{Key: key})
-		p.budget.add(key, freeing, -live.Bytes)
+		p.plan.budget.add(key, freeing, -live.Bytes)
 	}
 }
 
