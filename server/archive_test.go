@@ -85,7 +85,7 @@ func TestTheFlagOfTheLocationBecomesASetting(t *testing.T) {
 	awaitLocation(second)
 	for _, n := range c.nodes {
 		soon(t, n.node, func() error {
-			if n.node.settings.lastArchiveFlags().Location != second {
+			if n.node.settings.last().Archive.Location != second {
 				return errors.New("the flag still counts as changed")
 			}
 			return nil

@@ -162,7 +162,7 @@ func (n *Node) applyFlags(isNew bool) error {
 	if n.cfg.RequirePass != "" && len(n.cfg.RequirePass) < access.MinPassword {
 		login.WarnOfShortPassword(n.log, defaultUser)
 	}
-	last := n.settings.lastFlags()
+	last := n.settings.last().Flags
 	if last == nil {
 		last = new(n.cfg.clusterFlags(0))
 		n.rememberFlags(*last)
@@ -211,7 +211,7 @@ func (n *Node) applyEach(since uint64, flags ...clusterFlag) (uint64, error) {
 
 // rememberFlags does not fail the node, which must be able to start on a full disk.
 func (n *Node) rememberFlags(flags clusterFlags) {
-	if err := n.settings.saveFlags(flags); err != nil {
+	if err := n.settings.update(func(d *settingsDocument) { d.Flags = &flags }); err != nil {
 		n.log.Warn("the next start cannot tell whether --requirepass, --databases, --compress, --maxmemory or --maxmemory-policy has changed", "err", err)
 	}
 }

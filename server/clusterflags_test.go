@@ -75,8 +75,8 @@ func TestDamagedSettingsAreNamed(t *testing.T) {
 	_ = memory.SaveSettings([]byte(`{"flags":`)) // never fails
 	var log strings.Builder
 	settings := loadSettings(memory, slog.New(slog.NewTextHandler(&log, nil)))
-	if settings.lastFlags() != nil || !strings.Contains(log.String(), "settings.json") {
-		t.Errorf("got %+v and the log %q, want no flags and the name of the file", settings.lastFlags(), &log)
+	if settings.last().Flags != nil || !strings.Contains(log.String(), "settings.json") {
+		t.Errorf("got %+v and the log %q, want no flags and the name of the file", settings.last().Flags, &log)
 	}
 }
 

@@ -33,5 +33,5 @@ func (c *Config) splitClusterRange() error {
 }
 
 func (n *Node) newPortAssigner() *portrange.Assigner {
-	return portrange.NewAssigner(1+len(n.cfg.moreClusterPorts), n.settings.clusterPorts(), n.settings.saveClusterPorts, n.log)
+	return portrange.NewAssigner(1+len(n.cfg.moreClusterPorts), n.settings.last().ClusterPorts, n.settings.saveClusterPorts, n.log)
 }

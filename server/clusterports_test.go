@@ -46,7 +46,7 @@ func TestANodeUsesItsSavedClusterPorts(t *testing.T) {
 		if readyErr != nil || err != nil {
 			t.Fatal(readyErr, err)
 		}
-		for err == nil || len(node.settings.clusterPorts()) == 0 { // any port serves a group without a leader
+		for err == nil || len(node.settings.last().ClusterPorts) == 0 { // any port serves a group without a leader
 			_, err = conn.Do("GET", "a")
 		}
 		if err.Error() != want {

@@ -11,13 +11,6 @@ import (
 
 // This file has a node's choice of protected mode. access.Directory.Admit applies it at every port.
 
-func (c *Config) checkProtectedMode() error {
-	if !slices.Contains([]string{"", "yes", "no"}, c.ProtectedMode) {
-		return invalid("ProtectedMode", c.ProtectedMode, "must be yes or no")
-	}
-	return nil
-}
-
 func (c *Config) isUnprotected() bool {
 	return c.ProtectedMode == "no" || c.ProtectedMode == "" && c.Insecure && c.RequirePass == ""
 }
@@ -70,7 +63,7 @@ func (n *Node) wouldLockClientsOut() bool {
 	case n.cfg.plan != nil:
 		return n.cfg.plan.Steps.UsersMatch(stored.Users)
 	}
-	last := n.settings.lastFlags()
+	last := n.settings.last().Flags
 	bringsPassword := n.cfg.RequirePass != "" && (len(stored.Users) == 0 || last != nil && n.passwordFlag(*last).edited)
 	return !bringsPassword
 }

@@ -29,8 +29,6 @@ func needs(field string, value any, other, why string) error {
 
 func (c *Config) checkRedis() error {
 	switch {
-	case c.RedisMode != "" && c.RedisMode != standaloneMode && c.RedisMode != clusterMode:
-		return invalid("RedisMode", c.RedisMode, "must be standalone or cluster")
 	case c.Sentinel != "" && c.RedisMode == clusterMode:
 		return invalid("RedisMode", c.RedisMode, "a node with a Sentinel is standalone: leave one of them out")
 	case c.Sentinel != "" && c.Redis == "" && !c.Witness:
@@ -58,7 +56,8 @@ func (c *Config) checkRedis() error {
 		return err
 	}
 	return cmp.Or(
-		c.checkPolicy(), c.checkDatabases(), c.checkRedisTLS(), c.checkRedisPorts(),
+		c.checkPolicy(), within("Databases", cmp.Or(c.Databases, database.LowCount), database.LowCount, database.Count),
+		c.checkRedisTLS(), c.checkRedisPorts(),
 		checkAdvertised("AdvertiseSentinel", c.AdvertiseSentinel), checkAdvertised("AdvertiseRedisCluster", c.AdvertiseRedisCluster),
 	)
 }
@@ -73,13 +72,6 @@ func (c *Config) checkPolicy() error {
 		return invalid("MaxMemoryPolicy", c.MaxMemoryPolicy, "%v", err)
 	}
 	c.MaxMemoryPolicy = policy.String()
-	return nil
-}
-
-func (c *Config) checkDatabases() error {
-	if c.Databases != 0 && (c.Databases < database.LowCount || c.Databases > database.Count) {
-		return invalid("Databases", c.Databases, "it must lie between %d and %d", database.LowCount, database.Count)
-	}
 	return nil
 }
 

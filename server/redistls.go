@@ -2,7 +2,6 @@ package server
 
 import (
 	"crypto/tls"
-	"slices"
 
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/transport/certs"
@@ -18,12 +17,6 @@ func (c *Config) hasClientCA() bool { return c.Certs != "" || c.RedisCA != "" }
 
 func (c *Config) checkRedisTLS() error {
 	switch {
-	case !slices.Contains([]string{"", "on", "off"}, c.RedisTLS):
-		return invalid("RedisTLS", c.RedisTLS, "must be on or off")
-	case !slices.Contains([]string{"", "no", "optional", "yes"}, c.RedisClientAuth):
-		return invalid("RedisClientAuth", c.RedisClientAuth, "must be no, optional or yes")
-	case !slices.Contains([]string{"", "1.2", "1.3"}, c.RedisMinTLS):
-		return invalid("RedisMinTLS", c.RedisMinTLS, "must be 1.2 or 1.3")
 	case c.RedisCert != "" && c.RedisKey == "":
 		return needs("RedisCert", c.RedisCert, "RedisKey", "its key is missing")
 	case c.RedisKey != "" && c.RedisCert == "":

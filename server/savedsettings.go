@@ -45,26 +45,11 @@ func loadSettings(from store, log *slog.Logger) *savedSettings {
 	return s
 }
 
-func (s *savedSettings) lastFlags() *clusterFlags {
+// last returns the document. Nobody may change it: update makes a new one.
+func (s *savedSettings) last() settingsDocument {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.document.Flags
-}
-
-func (s *savedSettings) lastArchiveFlags() *archiveFlags {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.document.Archive
-}
-
-func (s *savedSettings) saveFlags(flags clusterFlags) error {
-	return s.update(func(d *settingsDocument) { d.Flags = &flags })
-}
-
-func (s *savedSettings) clusterPorts() portrange.Table {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.document.ClusterPorts
+	return s.document
 }
 
 func (s *savedSettings) saveClusterPorts(table portrange.Table) error {
@@ -73,9 +58,7 @@ func (s *savedSettings) saveClusterPorts(table portrange.Table) error {
 
 // noteDirectives forgets what CONFIG SET has given the settings whose directives were edited since the last start.
 func (s *savedSettings) noteDirectives(given map[string]int64) error {
-	s.mu.Lock()
-	last := s.document.Directives
-	s.mu.Unlock()
+	last := s.last().Directives
 	if last != nil && maps.Equal(last, given) {
 		return nil
 	}
@@ -93,9 +76,7 @@ func (s *savedSettings) noteDirectives(given map[string]int64) error {
 
 // Load implements resp.SettingStore.
 func (s *savedSettings) Load(name string) (value int64, saved bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	value, saved = s.document.Redis[name]
+	value, saved = s.last().Redis[name]
 	return value, saved
 }
 

@@ -15,10 +15,3 @@ func (c *Config) newClusterHash() op.Hash {
 
 // requiresHash reports whether the node refuses an existing cluster with another hash.
 func (c *Config) requiresHash() bool { return c.Slots != "" && c.Slots != compatibleSlots }
-
-func (c *Config) checkSlots() error {
-	if c.requiresHash() && c.Slots != op.RedisHash.String() && c.Slots != op.XXHash.String() {
-		return invalid("Slots", c.Slots, "must be redis, xxhash or compatible")
-	}
-	return nil
-}

@@ -4,14 +4,13 @@ import (
 	"context"
 	"slices"
 
-	"github.com/prometheus/procfs"
-
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 	"github.com/ringraft/ringraft/internal/text/document"
+	"github.com/ringraft/ringraft/server/transfer/headroom"
 	"github.com/ringraft/ringraft/shard/storage"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/certs"
@@ -24,7 +23,7 @@ const shownSlow = reqlog.Reported
 func (n *Node) describe(s *clusterop.NodeStatus) {
 	n.countRequests(s)
 	s.Polled = n.polled.Load()
-	s.RSS = residentBytes()
+	s.RSS = headroom.Resident()
 	s.ProcessMemory = n.cfg.ProcessMemory
 	s.DataInMemory = n.cfg.memoryVolume > 0
 	if dir, onDisk := n.store.(*storage.Dir); onDisk {
@@ -44,19 +43,6 @@ func (n *Node) describe(s *clusterop.NodeStatus) {
 			Total: r.Took.Microseconds(), Waiting: r.Waited().Microseconds(), Log: r.Log.Microseconds(), Applying: r.Apply.Microseconds(),
 		})
 	}
-}
-
-// residentBytes returns 0 on a system without /proc.
-func residentBytes() int64 {
-	process, err := procfs.Self()
-	if err != nil {
-		return 0
-	}
-	stat, err := process.Stat()
-	if err != nil {
-		return 0
-	}
-	return int64(stat.ResidentMemory())
 }
 
 // hotKeys returns the keys that the clients of all nodes read and write most, and those of slow requests. They are for administrators.
