@@ -63,7 +63,7 @@ func (d *Dashboard) retrySaga(out http.ResponseWriter, r *http.Request) {
 
 // act does something for the user of the request, and answers how many things have changed.
 func (d *Dashboard) act(out http.ResponseWriter, r *http.Request, do func(context.Context, *client.Client) (int, error)) {
-	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
+	serve := d.ask(askTime, func(ctx context.Context, c *client.Client, _ *http.Request) (any, error) {
 		changed, err := do(ctx, c)
 		if err == nil && changed == 0 {
 			err = op.ErrNotFound
@@ -72,4 +72,5 @@ func (d *Dashboard) act(out http.ResponseWriter, r *http.Request, do func(contex
 			Changed int `json:"changed"`
 		}{changed}, err
 	})
+	serve(out, r)
 }

@@ -84,57 +84,49 @@ func shownElement(ctx context.Context, k record, r *http.Request) (collection, e
 }
 
 // cell answers with a page of one cell.
-func (d *Dashboard) cell(out http.ResponseWriter, r *http.Request) {
-	d.askKey(out, r, func(ctx context.Context, k record) (any, error) {
-		_, e, err := shownElement(ctx, k, r)
-		if err != nil {
-			return nil, err
-		}
-		cell, badCell := number(r, "cell", len(e)-1)
-		offset, badOffset := number(r, "offset", len(e[cell]))
-		return excerptOf(e[cell], offset, shownBytes), cmp.Or(badCell, badOffset)
-	})
+func cell(ctx context.Context, k record, r *http.Request) (any, error) {
+	_, e, err := shownElement(ctx, k, r)
+	if err != nil {
+		return nil, err
+	}
+	cell, badCell := number(r, "cell", len(e)-1)
+	offset, badOffset := number(r, "offset", len(e[cell]))
+	return excerptOf(e[cell], offset, shownBytes), cmp.Or(badCell, badOffset)
 }
 
 // putElement replaces a page of an element's last cell.
-func (d *Dashboard) putElement(out http.ResponseWriter, r *http.Request) {
-	d.changeKey(out, r, func(ctx context.Context, k record, body []byte) error {
-		c, e, err := shownElement(ctx, k, r)
-		if err != nil {
-			return err
-		}
-		edited, err := splice(r, e[len(e)-1], body)
-		if err != nil {
-			return err
-		}
-		return c.edit(ctx, e, string(edited))
-	})
+func putElement(ctx context.Context, k record, r *http.Request, body []byte) error {
+	c, e, err := shownElement(ctx, k, r)
+	if err != nil {
+		return err
+	}
+	edited, err := splice(r, e[len(e)-1], body)
+	if err != nil {
+		return err
+	}
+	return c.edit(ctx, e, string(edited))
 }
 
-func (d *Dashboard) removeElement(out http.ResponseWriter, r *http.Request) {
-	d.changeKey(out, r, func(ctx context.Context, k record, _ []byte) error {
-		c, e, err := shownElement(ctx, k, r)
-		if err != nil {
-			return err
-		}
-		return c.remove(ctx, e)
-	})
+func removeElement(ctx context.Context, k record, r *http.Request, _ []byte) error {
+	c, e, err := shownElement(ctx, k, r)
+	if err != nil {
+		return err
+	}
+	return c.remove(ctx, e)
 }
 
 // addElement takes the cells as a JSON list in base64, without the index of a list and the ID of an entry.
-func (d *Dashboard) addElement(out http.ResponseWriter, r *http.Request) {
-	d.changeKey(out, r, func(ctx context.Context, k record, body []byte) error {
-		add, err := addition(k, r.FormValue("type"), body)
-		if err != nil {
-			return err
-		}
-		// A key that has expired must not come back without its time to live.
-		res, err := k.client.Do(ctx, add, client.IfPresent())
-		if err == nil && res.Number == 0 && len(res.Value.Bytes) == 0 {
-			return errExists
-		}
+func addElement(ctx context.Context, k record, r *http.Request, body []byte) error {
+	add, err := addition(k, r.FormValue("type"), body)
+	if err != nil {
 		return err
-	})
+	}
+	// A key that has expired must not come back without its time to live.
+	res, err := k.client.Do(ctx, add, client.IfPresent())
+	if err == nil && res.Number == 0 && len(res.Value.Bytes) == 0 {
+		return errExists
+	}
+	return err
 }
 
 // addition returns the command that adds the element in body.

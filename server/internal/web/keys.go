@@ -28,18 +28,16 @@ const (
 )
 
 // keys answers with the next names of a scan, in no order.
-func (d *Dashboard) keys(out http.ResponseWriter, r *http.Request) {
-	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
-		page, next, err := c.ScanPage(ctx, r.FormValue("prefix"), r.FormValue("cursor"), keysAtOnce)
-		doc := struct {
-			Keys []text `json:"keys"`
-			Next string `json:"next"`
-		}{[]text{}, next}
-		for _, e := range page {
-			doc.Keys = append(doc.Keys, textOf([]byte(e.Key)))
-		}
-		return doc, err
-	})
+func keys(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+	page, next, err := c.ScanPage(ctx, r.FormValue("prefix"), r.FormValue("cursor"), keysAtOnce)
+	doc := struct {
+		Keys []text `json:"keys"`
+		Next string `json:"next"`
+	}{[]text{}, next}
+	for _, e := range page {
+		doc.Keys = append(doc.Keys, textOf([]byte(e.Key)))
+	}
+	return doc, err
 }
 
 // keyList describes one part of a scan.
@@ -59,21 +57,19 @@ type keyLine struct {
 	TTL  int64  `json:"ttl_ms"`
 }
 
-func (d *Dashboard) sortedKeys(out http.ResponseWriter, r *http.Request) {
-	d.ask(out, r, scanTime+askTime, func(ctx context.Context, c *client.Client) (any, error) {
-		s, err := newSelection(r)
-		if err != nil {
-			return nil, err
-		}
-		matching := op.Scan{Prefix: slices.Concat(database.Prefix(s.db), s.prefix)}
-		next, err := d.scan(ctx, matching, r.FormValue("cursor"), func(it op.Item) { s.offer(it.Key) })
-		if err != nil {
-			return nil, err
-		}
-		list := keyList{Prefixes: s.prefixLines(), Matches: s.matches, Skipped: s.skipped, Next: caller.CursorText(next), Scanned: shareBefore(next)}
-		list.Keys, err = describeAll(ctx, c, s.db, s.lowest)
-		return list, err
-	})
+func (d *Dashboard) sortedKeys(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+	s, err := newSelection(r)
+	if err != nil {
+		return nil, err
+	}
+	matching := op.Scan{Prefix: slices.Concat(database.Prefix(s.db), s.prefix)}
+	next, err := d.scan(ctx, matching, r.FormValue("cursor"), func(it op.Item) { s.offer(it.Key) })
+	if err != nil {
+		return nil, err
+	}
+	list := keyList{Prefixes: s.prefixLines(), Matches: s.matches, Skipped: s.skipped, Next: caller.CursorText(next), Scanned: shareBefore(next)}
+	list.Keys, err = describeAll(ctx, c, s.db, s.lowest)
+	return list, err
 }
 
 // shareBefore returns the share of all slots that lie before a cursor.

@@ -30,17 +30,15 @@ type largeKey struct {
 	TTL    int64  `json:"ttl_ms"`
 }
 
-func (d *Dashboard) largestKeys(out http.ResponseWriter, r *http.Request) {
-	d.ask(out, r, scanTime+askTime, func(ctx context.Context, _ *client.Client) (any, error) {
-		list := largestList{Keys: []largeKey{}}
-		var malformed error
-		next, err := d.scan(ctx, op.Scan{Sizes: true}, r.FormValue("cursor"), func(it op.Item) {
-			malformed = cmp.Or(malformed, list.offer(it))
-		})
-		list.Next = caller.CursorText(next)
-		list.Scanned = shareBefore(next)
-		return list, cmp.Or(err, malformed)
+func (d *Dashboard) largestKeys(ctx context.Context, _ *client.Client, r *http.Request) (any, error) {
+	list := largestList{Keys: []largeKey{}}
+	var malformed error
+	next, err := d.scan(ctx, op.Scan{Sizes: true}, r.FormValue("cursor"), func(it op.Item) {
+		malformed = cmp.Or(malformed, list.offer(it))
 	})
+	list.Next = caller.CursorText(next)
+	list.Scanned = shareBefore(next)
+	return list, cmp.Or(err, malformed)
 }
 
 func (l *largestList) offer(it op.Item) error {

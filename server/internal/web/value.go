@@ -17,8 +17,8 @@ import (
 // This file reads, creates, changes and deletes one key. element.go changes the elements of collections.
 
 // askKey is ask for the key in the parameters key and db. Without db, key is the name that native clients use.
-func (d *Dashboard) askKey(out http.ResponseWriter, r *http.Request, do func(ctx context.Context, k record) (any, error)) {
-	d.ask(out, r, askTime, func(ctx context.Context, c *client.Client) (any, error) {
+func (d *Dashboard) askKey(do func(ctx context.Context, k record, r *http.Request) (any, error)) http.HandlerFunc {
+	return d.ask(askTime, func(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 		db, err := number(r, "db", database.Count-1)
 		if err != nil {
 			return nil, err
@@ -27,19 +27,22 @@ func (d *Dashboard) askKey(out http.ResponseWriter, r *http.Request, do func(ctx
 		if r.Form.Has("db") {
 			key = string(database.Key(db, []byte(key)))
 		}
-		return do(ctx, record{c, key})
+		return do(ctx, record{c, key}, r)
 	})
 }
 
 // changeKey is askKey for writes. It reads the body first, so a slow sender keeps nobody waiting.
-func (d *Dashboard) changeKey(out http.ResponseWriter, r *http.Request, do func(ctx context.Context, k record, body []byte) error) {
-	body, err := io.ReadAll(http.MaxBytesReader(out, r.Body, maxValue))
-	if err != nil {
-		http.Error(out, err.Error()+": the dashboard writes at most 1 MiB at once", http.StatusRequestEntityTooLarge)
-		return
-	}
-	d.askKey(out, r, func(ctx context.Context, k record) (any, error) {
-		return struct{}{}, do(ctx, k, body)
+func (d *Dashboard) changeKey(do func(ctx context.Context, k record, r *http.Request, body []byte) error) http.HandlerFunc {
+	return writes(func(out http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(http.MaxBytesReader(out, r.Body, maxValue))
+		if err != nil {
+			http.Error(out, err.Error()+": the dashboard writes at most 1 MiB at once", http.StatusRequestEntityTooLarge)
+			return
+		}
+		serve := d.askKey(func(ctx context.Context, k record, r *http.Request) (any, error) {
+			return struct{}{}, do(ctx, k, r, body)
+		})
+		serve(out, r)
 	})
 }
 
@@ -61,30 +64,28 @@ func newValue(s summary) value {
 	return value{Type: s.kind, Size: s.size, Version: strconv.FormatUint(s.version, 10), TTL: s.ttl}
 }
 
-func (d *Dashboard) value(out http.ResponseWriter, r *http.Request) {
-	d.askKey(out, r, func(ctx context.Context, k record) (any, error) {
-		s, err := k.summary(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if s.kind == stringType {
-			return readString(ctx, k, r)
-		}
-		elements, err := k.as(s.kind)
-		if err != nil {
-			return nil, err
-		}
-		p, err := readPage(ctx, elements, r)
-		doc := newValue(s)
-		doc.Next = p.next
-		for _, e := range p.elements {
-			doc.Elements = append(doc.Elements, e.line())
-		}
-		if entries, isStream := elements.(stream); isStream && err == nil {
-			doc.Groups, doc.GroupCount, err = entries.groups(ctx)
-		}
-		return doc, err
-	})
+func readValue(ctx context.Context, k record, r *http.Request) (any, error) {
+	s, err := k.summary(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if s.kind == stringType {
+		return readString(ctx, k, r)
+	}
+	elements, err := k.as(s.kind)
+	if err != nil {
+		return nil, err
+	}
+	p, err := readPage(ctx, elements, r)
+	doc := newValue(s)
+	doc.Next = p.next
+	for _, e := range p.elements {
+		doc.Elements = append(doc.Elements, e.line())
+	}
+	if entries, isStream := elements.(stream); isStream && err == nil {
+		doc.Groups, doc.GroupCount, err = entries.groups(ctx)
+	}
+	return doc, err
 }
 
 func readString(ctx context.Context, k record, r *http.Request) (value, error) {
@@ -99,46 +100,42 @@ func readString(ctx context.Context, k record, r *http.Request) (value, error) {
 }
 
 // put replaces a string or, with the parameter length, one page of it. The time to live and the protection stay.
-func (d *Dashboard) put(out http.ResponseWriter, r *http.Request) {
-	d.changeKey(out, r, func(ctx context.Context, k record, body []byte) error {
-		version, err := shownVersion(r)
+func put(ctx context.Context, k record, r *http.Request, body []byte) error {
+	version, err := shownVersion(r)
+	if err != nil {
+		return err
+	}
+	if r.Form.Has("length") {
+		old, err := k.client.Get(ctx, k.key)
 		if err != nil {
 			return err
 		}
-		if r.Form.Has("length") {
-			old, err := k.client.Get(ctx, k.key)
-			if err != nil {
-				return err
-			}
-			if old.Version != version {
-				return errChanged
-			}
-			if body, err = splice(r, old.Bytes, body); err != nil {
-				return err
-			}
-		}
-		unchanged := op.Cond{Kind: op.CondVersion, Version: version}
-		res, err := direct.Of(k.client).Ask(ctx, op.Set{Key: []byte(k.key), Value: body, KeepTTL: true, KeepProtection: true, Cond: unchanged}, client.Local)
-		if res.Unmet {
+		if old.Version != version {
 			return errChanged
 		}
-		return err
-	})
+		if body, err = splice(r, old.Bytes, body); err != nil {
+			return err
+		}
+	}
+	unchanged := op.Cond{Kind: op.CondVersion, Version: version}
+	res, err := direct.Of(k.client).Ask(ctx, op.Set{Key: []byte(k.key), Value: body, KeepTTL: true, KeepProtection: true, Cond: unchanged}, client.Local)
+	if res.Unmet {
+		return errChanged
+	}
+	return err
 }
 
 // remove deletes a key of any type. The version "any" is for keys that change faster than a person can click.
-func (d *Dashboard) remove(out http.ResponseWriter, r *http.Request) {
-	d.changeKey(out, r, func(ctx context.Context, k record, _ []byte) error {
-		if r.FormValue("version") == "any" {
-			_, err := k.client.Delete(ctx, k.key)
-			return err
-		}
-		version, err := shownVersion(r)
-		if err == nil {
-			_, err = k.client.Delete(ctx, k.key, client.IfVersion(version))
-		}
+func remove(ctx context.Context, k record, r *http.Request, _ []byte) error {
+	if r.FormValue("version") == "any" {
+		_, err := k.client.Delete(ctx, k.key)
 		return err
-	})
+	}
+	version, err := shownVersion(r)
+	if err == nil {
+		_, err = k.client.Delete(ctx, k.key, client.IfVersion(version))
+	}
+	return err
 }
 
 func shownVersion(r *http.Request) (uint64, error) {
@@ -150,31 +147,27 @@ func shownVersion(r *http.Request) (uint64, error) {
 }
 
 // create makes a key that does not exist. The body is the string, or the first element as for addElement.
-func (d *Dashboard) create(out http.ResponseWriter, r *http.Request) {
-	d.changeKey(out, r, func(ctx context.Context, k record, body []byte) (err error) {
-		first := client.SetOp(k.key, body)
-		if kind := r.FormValue("type"); kind != stringType {
-			if first, err = addition(k, kind, body); err != nil {
-				return err
-			}
+func create(ctx context.Context, k record, r *http.Request, body []byte) (err error) {
+	first := client.SetOp(k.key, body)
+	if kind := r.FormValue("type"); kind != stringType {
+		if first, err = addition(k, kind, body); err != nil {
+			return err
 		}
-		if err = k.commit(ctx, client.IfAbsent(), first); errors.Is(err, errChanged) {
-			return errExists
-		}
-		return err
-	})
+	}
+	if err = k.commit(ctx, client.IfAbsent(), first); errors.Is(err, errChanged) {
+		return errExists
+	}
+	return err
 }
 
 // expire sets the time to live. 0 removes it.
-func (d *Dashboard) expire(out http.ResponseWriter, r *http.Request) {
-	d.changeKey(out, r, func(ctx context.Context, k record, _ []byte) error {
-		ttl, err := number(r, "ttl_ms", int64(op.MaxTTL))
-		switch {
-		case err != nil:
-			return err
-		case ttl == 0:
-			return k.client.Persist(ctx, k.key)
-		}
-		return k.client.Expire(ctx, k.key, time.Duration(ttl)*time.Millisecond)
-	})
+func expire(ctx context.Context, k record, r *http.Request, _ []byte) error {
+	ttl, err := number(r, "ttl_ms", int64(op.MaxTTL))
+	switch {
+	case err != nil:
+		return err
+	case ttl == 0:
+		return k.client.Persist(ctx, k.key)
+	}
+	return k.client.Expire(ctx, k.key, time.Duration(ttl)*time.Millisecond)
 }

@@ -75,19 +75,19 @@ func New(cfg Config) *Dashboard {
 	d.mux.Handle("GET /", http.FileServerFS(files))
 	d.mux.HandleFunc("GET /live", d.live)
 	d.mux.HandleFunc("GET /history", d.history)
-	d.mux.HandleFunc("GET /keys", d.keys)
-	d.mux.HandleFunc("GET /keys/sorted", d.sortedKeys)
-	d.mux.HandleFunc("GET /keys/largest", d.largestKeys)
-	d.mux.HandleFunc("GET /value", d.value)
-	d.mux.HandleFunc("PUT /value", writes(d.put))
-	d.mux.HandleFunc("DELETE /value", writes(d.remove))
-	d.mux.HandleFunc("POST /value", writes(d.create))
-	d.mux.HandleFunc("PUT /ttl", writes(d.expire))
-	d.mux.HandleFunc("GET /element", d.cell)
-	d.mux.HandleFunc("POST /element", writes(d.addElement))
-	d.mux.HandleFunc("PUT /element", writes(d.putElement))
-	d.mux.HandleFunc("DELETE /element", writes(d.removeElement))
-	d.mux.HandleFunc("GET /work", d.work)
+	d.mux.HandleFunc("GET /keys", d.ask(askTime, keys))
+	d.mux.HandleFunc("GET /keys/sorted", d.ask(scanTime+askTime, d.sortedKeys))
+	d.mux.HandleFunc("GET /keys/largest", d.ask(scanTime+askTime, d.largestKeys))
+	d.mux.HandleFunc("GET /value", d.askKey(readValue))
+	d.mux.HandleFunc("PUT /value", d.changeKey(put))
+	d.mux.HandleFunc("DELETE /value", d.changeKey(remove))
+	d.mux.HandleFunc("POST /value", d.changeKey(create))
+	d.mux.HandleFunc("PUT /ttl", d.changeKey(expire))
+	d.mux.HandleFunc("GET /element", d.askKey(cell))
+	d.mux.HandleFunc("POST /element", d.changeKey(addElement))
+	d.mux.HandleFunc("PUT /element", d.changeKey(putElement))
+	d.mux.HandleFunc("DELETE /element", d.changeKey(removeElement))
+	d.mux.HandleFunc("GET /work", d.ask(workTime, readWork))
 	d.mux.HandleFunc("PUT /queue", writes(d.pause))
 	d.mux.HandleFunc("POST /jobs", writes(d.retryJobs))
 	d.mux.HandleFunc("DELETE /jobs", writes(d.removeJob))
@@ -145,22 +145,24 @@ func writes(serve http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// ask calls do with a client that has the rights of the request's user, and answers with the document
+// ask returns a handler that calls do with a client that has the rights of the request's user, and answers with the document
 // or the error. If too many requests use the cluster already, it waits.
-func (d *Dashboard) ask(out http.ResponseWriter, r *http.Request, limit time.Duration, do func(context.Context, *client.Client) (any, error)) {
-	ctx, cancel := context.WithTimeout(caller.WithoutTouch(r.Context()), limit)
-	defer cancel()
-	select {
-	case d.asks <- struct{}{}:
-	case <-ctx.Done():
-		http.Error(out, "too many concurrent requests; try again", http.StatusServiceUnavailable)
-		return
+func (d *Dashboard) ask(limit time.Duration, do func(context.Context, *client.Client, *http.Request) (any, error)) http.HandlerFunc {
+	return func(out http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(caller.WithoutTouch(r.Context()), limit)
+		defer cancel()
+		select {
+		case d.asks <- struct{}{}:
+		case <-ctx.Done():
+			http.Error(out, "too many concurrent requests; try again", http.StatusServiceUnavailable)
+			return
+		}
+		doc, err := func() (any, error) {
+			defer func() { <-d.asks }() // others need not wait until the answer is read
+			return do(ctx, direct.Within(d.cfg.Cluster, new(caller.Seen), access.In(ctx)), r)
+		}()
+		answer(out, doc, err)
 	}
-	doc, err := func() (any, error) {
-		defer func() { <-d.asks }() // others need not wait until the answer is read
-		return do(ctx, direct.Within(d.cfg.Cluster, new(caller.Seen), access.In(ctx)))
-	}()
-	answer(out, doc, err)
 }
 
 func answer(out http.ResponseWriter, doc any, err error) {

@@ -69,13 +69,8 @@ type jobLine struct {
 	Step   string `json:"step,omitempty"`
 }
 
-func (d *Dashboard) work(out http.ResponseWriter, r *http.Request) {
-	d.ask(out, r, workTime, func(ctx context.Context, c *client.Client) (any, error) {
-		return readWork(ctx, c, r.FormValue("prefix"))
-	})
-}
-
-func readWork(ctx context.Context, c *client.Client, prefix string) (work, error) {
+func readWork(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+	prefix := r.FormValue("prefix")
 	w := work{Queues: []queueLine{}, Outboxes: []outboxLine{}, Jobs: []jobLine{}}
 	for s, err := range queue.All(ctx, c, prefix) {
 		if err != nil {
