@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/ringraft/ringraft/internal/data/rulematch"
 	"github.com/ringraft/ringraft/internal/op"
@@ -124,14 +125,11 @@ func (r *Reader) checkRivals(f *Flush, earlier []*Flush) error {
 }
 
 func (r *Reader) doubt(why string, flushes ...*Flush) error {
-	choices := ""
-	for i, f := range flushes {
-		if i > 0 {
-			choices += " or "
-		}
-		choices += fmt.Sprintf("%s (%s)", r.format(f.Time), f)
+	var choices []string
+	for _, f := range flushes {
+		choices = append(choices, fmt.Sprintf("%s (%s)", r.format(f.Time), f))
 	}
-	return fmt.Errorf("before-flush %w: %s; give the time %s", errNotRestorable, why, choices)
+	return fmt.Errorf("before-flush %w: %s; give the time %s", errNotRestorable, why, strings.Join(choices, " or "))
 }
 
 // findDatabases reads them from the log if only the point of a flush is known. They stay unknown if its keys were deleted one by one.
@@ -162,28 +160,26 @@ func (r *Reader) flushBehind(ctx context.Context, m Mark, time int64) (flushNote
 		end = min(end, r.catalog.listed[next].Time-1)
 	}
 	var first flushNote
-	err := r.eachEntry(ctx, ch.between(m.Index, untilTime(end)), func(e logEntry) {
+	err := r.eachEntry(ctx, ch.between(m.Index, untilTime(end)), func(e logEntry) error {
 		head, _ := opcodec.DecodeEntry(e.command) // a replay reports the error
 		if first.Index != 0 || e.index <= m.Index || head.Time > end {
-			return
+			return nil
 		}
 		if found := FlushesIn(e.index, e.command); len(found) > 0 {
 			first = flushNote{Timeline: m.Timeline, Flush: found[0], time: head.Time}
 		}
+		return nil
 	})
 	return first, err
 }
 
-func (r *Reader) eachEntry(ctx context.Context, segments []Segment, visit func(logEntry)) error {
+// eachEntry ends at the first error of visit.
+func (r *Reader) eachEntry(ctx context.Context, segments []Segment, visit func(logEntry) error) error {
 	for segment, err := range r.packedSegments(ctx, segments) {
 		if err != nil {
 			return err
 		}
-		_, err = segment.each(func(e logEntry) error {
-			visit(e)
-			return nil
-		})
-		if err != nil {
+		if _, err := segment.each(visit); err != nil {
 			return err
 		}
 	}
@@ -222,9 +218,9 @@ func (r *Reader) targetBefore(ctx context.Context, n flushNote) (target, error) 
 	if ch == nil {
 		return t, r.refuse(n.time, fmt.Errorf("%s lacks the entries up to %d", n.logFolder(), n.Index))
 	}
-	err := r.eachEntry(ctx, ch.between(n.Index-1, untilIndex(n.Index)), func(e logEntry) {
+	err := r.eachEntry(ctx, ch.between(n.Index-1, untilIndex(n.Index)), func(e logEntry) error {
 		if e.index != n.Index {
-			return
+			return nil
 		}
 		var earlier op.EntryBuilder
 		head := eachCommand(e.command, func(c op.Command) bool {
@@ -235,6 +231,7 @@ func (r *Reader) targetBefore(ctx context.Context, n flushNote) (target, error) 
 			return true
 		})
 		t.extra = earlier.Build(head.Time, head.Touches)
+		return nil
 	})
 	return t, err
 }

@@ -78,23 +78,12 @@ func parseFlushNote(name string, _ int64) (n flushNote, ok bool) {
 }
 
 func (a *Archive) putFlushNotes(ctx context.Context, notes []flushNote) error {
-	var puts errgroup.Group
+	puts, ctx := errgroup.WithContext(ctx)
 	puts.SetLimit(notesAtOnce)
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	for _, n := range notes {
-		puts.Go(func() error {
-			err := a.store.Put(ctx, n.name(), nil)
-			if err != nil {
-				cancel(err)
-			}
-			return err
-		})
+		puts.Go(func() error { return a.store.Put(ctx, n.name(), nil) })
 	}
-	if puts.Wait() != nil {
-		return context.Cause(ctx)
-	}
-	return nil
+	return puts.Wait()
 }
 
 // FlushesIn returns the flushes of an entry, without their numbers of keys.

@@ -54,23 +54,14 @@ func (in *Instant) boundOf(ch *chain) bound {
 }
 
 func (in *Instant) scanReleases(ctx context.Context, segments []Segment, past bound, visit func(key []byte)) error {
-	for segment, err := range in.reader.packedSegments(ctx, segments) {
-		if err != nil {
-			return err
-		}
-		_, err := segment.each(func(e logEntry) error {
-			eachOperation(e.command, func(time int64, o op.Op) {
-				if !past.includes(e.index, time) {
-					in.visitReleased(o, time, visit)
-				}
-			})
-			return in.reader.Guard.Reserve(int64(len(e.command)))
+	return in.reader.eachEntry(ctx, segments, func(e logEntry) error {
+		eachOperation(e.command, func(time int64, o op.Op) {
+			if !past.includes(e.index, time) {
+				in.visitReleased(o, time, visit)
+			}
 		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return in.reader.Guard.Reserve(int64(len(e.command)))
+	})
 }
 
 func (in *Instant) visitReleased(o op.Op, time int64, visit func(key []byte)) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
@@ -109,13 +108,11 @@ func (d *destination) askOthers(ctx context.Context) []answer {
 	defer cancel()
 	nodes := d.cluster.Map().Nodes
 	answers := make([]answer, len(nodes))
-	var asking sync.WaitGroup
-	for i, node := range nodes {
+	tasks.InParallel(nodes, func(i int, node placement.Node) {
 		if node.ID != d.cfg.Node && ctx.Err() == nil {
-			asking.Go(func() { answers[i], _ = d.ask(ctx, node.ID, call{}) })
+			answers[i], _ = d.ask(ctx, node.ID, call{})
 		}
-	}
-	asking.Wait()
+	})
 	return answers
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/sys/tempfile"
 )
 
@@ -101,15 +102,8 @@ func (f *mappedFile) noteUse(bytes int) {
 }
 
 func (f *mappedFile) keepTrimming(ctx context.Context) {
-	ticker := time.NewTicker(trimInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			f.trim()
-		}
+	for tasks.Pause(ctx, trimInterval) {
+		f.trim()
 	}
 }
 
