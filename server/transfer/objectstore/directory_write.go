@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/ringraft/ringraft/internal/sys/dirsync"
 	"github.com/ringraft/ringraft/internal/sys/writeback"
 )
 
@@ -72,7 +73,7 @@ func (d *directory) write(ctx context.Context, name string, content io.Reader, r
 		return errors.Join(err, d.remove(path.Join(folder, filepath.Base(file.Name()))))
 	}
 	// The folder is missing if another process has deleted the object already.
-	return ignoreMissing(syncFolder(d.path(folder)))
+	return ignoreMissing(dirsync.Sync(d.path(folder)))
 }
 
 // fill writes all content to the disk.
@@ -111,16 +112,7 @@ func createFolder(folder string) error {
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncFolder(parent)
-}
-
-func syncFolder(folder string) error {
-	file, err := os.Open(folder)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	return file.Sync()
+	return dirsync.Sync(parent)
 }
 
 // fileWriter checks the free space at fixed offsets.

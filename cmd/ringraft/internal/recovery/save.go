@@ -20,6 +20,7 @@ import (
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/admin"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/sys/dirsync"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/sys/writeback"
 	"github.com/ringraft/ringraft/server/transfer/backup"
@@ -156,10 +157,7 @@ func renameSynced(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	dir, err := os.Open(filepath.Dir(to))
-	if err == nil {
-		err = errors.Join(dir.Sync(), dir.Close())
-	}
+	err := dirsync.Sync(filepath.Dir(to))
 	if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
 		return nil // places for backups can be write-only, or on a network
 	}

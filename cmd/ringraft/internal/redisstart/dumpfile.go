@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
+	"github.com/ringraft/ringraft/internal/sys/dirsync"
 	"github.com/ringraft/ringraft/internal/sys/writeback"
 	"github.com/ringraft/ringraft/server/startup"
 	"github.com/ringraft/ringraft/server/transfer/backup"
@@ -130,7 +131,7 @@ func (d *dumpFile) install(unfinished string) error {
 	if err := os.Rename(unfinished, d.path()); err != nil {
 		return err
 	}
-	if err := syncPath(d.cfg.Dir); err != nil {
+	if err := dirsync.Sync(d.cfg.Dir); err != nil {
 		return err
 	}
 	known.Fingerprints = slices.DeleteFunc(known.Fingerprints, func(old string) bool { return old == replaced && old != written })

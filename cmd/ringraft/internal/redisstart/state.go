@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"github.com/google/renameio/v2"
+
+	"github.com/ringraft/ringraft/internal/sys/dirsync"
 )
 
 const stateFile = "redis-server.json"
@@ -105,22 +107,14 @@ func (s *state) save() error {
 		return err
 	}
 	s.onDisk = encoded
-	return errors.Join(syncPath(s.dir), syncParent(s.dir))
+	return errors.Join(dirsync.Sync(s.dir), syncParent(s.dir))
 }
 
 // syncParent makes a new directory durable. A parent that cannot be read was prepared by somebody else.
 func syncParent(dir string) error {
-	err := syncPath(filepath.Dir(dir))
+	err := dirsync.Sync(filepath.Dir(dir))
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) {
 		return nil
 	}
 	return err
-}
-
-func syncPath(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 
 	"github.com/gofrs/flock"
+
+	"github.com/ringraft/ringraft/internal/sys/dirsync"
 )
 
 // markFile is locked while a node uses its directory.
@@ -62,11 +64,7 @@ func Keep(path string) error {
 	if err := os.Remove(filepath.Join(path, markFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return dirsync.Sync(path)
 }
 
 func isMarked(path string) bool {
