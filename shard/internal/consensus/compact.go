@@ -2,17 +2,12 @@ package consensus
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"log/slog"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/shard/storage"
 )
 
 // After a start, a replica loads its last snapshot and replays all later entries. A snapshot shortens the replay, but writes the whole
@@ -52,20 +47,10 @@ const (
 
 // compactor takes a replica's own snapshots, and shortens its log.
 type compactor struct {
-	host       *Host
-	group      uint64
-	log        *slog.Logger
-	machine    LargeMachine
-	stateBytes func() int64 // see Config
-	logs       *aheadLogs
-	snapshots  storage.SnapshotStore
-	raft       *raft.Raft  // set before the first call of maintain
-	config     *liveConfig // of raft
-	replica    compactedReplica
-	others     func() []raft.Server // the group's other members
-	calls      *tasks.Group
-	ctx        context.Context // ends with the replica
-	audit      Audit           // may be nil
+	*instance
+	replica compactedReplica
+	others  func() []raft.Server // the group's other members
+	audit   Audit                // may be nil
 
 	applied appliedLog
 	running atomic.Bool  // a snapshot is being written or waits for its turn, or the log is being trimmed
@@ -93,11 +78,8 @@ type compactedReplica interface {
 }
 
 // newCompactor returns the compactor of a replica that has its log and its context.
-func newCompactor(r *Replica) *compactor {
-	c := &compactor{
-		host: r.host, group: r.group, log: r.log, machine: r.large, stateBytes: r.stateBytes, logs: r.logs, snapshots: r.store.Snapshots,
-		replica: r, others: r.holders.others, calls: &r.calls, ctx: r.ctx, audit: r.audit, config: &r.config,
-	}
+func newCompactor(r *Replica, audit Audit) *compactor {
+	c := &compactor{instance: &r.instance, replica: r, others: r.holders.others, audit: audit}
 	c.logs.exceedsMemory = func() bool { return c.host.exceedsLogMemory(c.logs) }
 	c.logs.diskFull = c.host.disk.full.Load
 	c.logs.stragglers.most = c.logForStragglers
@@ -145,7 +127,7 @@ func (c *compactor) compact() {
 	if !c.replica.CaughtUp() {
 		return // it still applies old entries again, and there would soon be as many once more
 	}
-	if !c.machine.MaySnapshot() {
+	if !c.large.MaySnapshot() {
 		return
 	}
 	if c.running.Load() {
@@ -157,7 +139,7 @@ func (c *compactor) compact() {
 		c.request()
 		return
 	}
-	if c.machine.SnapshotOutdated() && time.Now().After(c.renewAt) && c.snapshotFits() {
+	if c.large.SnapshotOutdated() && time.Now().After(c.renewAt) && c.snapshotFits() {
 		c.renewAt = time.Now().Add(renewPause)
 		c.snapshot(atOnce)
 		return
@@ -199,7 +181,7 @@ func (c *compactor) snapshotFreesMemory() bool {
 
 // snapshotIsUrgent reports whether a snapshot that is due, or being written, must not take its time.
 func (c *compactor) snapshotIsUrgent() bool {
-	awaited := c.awaited.Load() || c.machine.SnapshotOutdated()
+	awaited := c.awaited.Load() || c.large.SnapshotOutdated()
 	return awaited || c.host.disk.short.Load() || c.host.exceedsLogMemory(c.logs)
 }
 
@@ -266,7 +248,7 @@ func (c *compactor) request() {
 	if c.replica.Cold() {
 		return
 	}
-	if c.running.Load() || c.hasUnsaved() && c.machine.MaySnapshot() {
+	if c.running.Load() || c.hasUnsaved() && c.large.MaySnapshot() {
 		c.snapshot(atOnce)
 	}
 }
@@ -290,7 +272,7 @@ func (c *compactor) snapshot(start snapshotStart) {
 		endTurn, stopping := c.awaitTurn()
 		defer endTurn()
 		c.again.Store(false)
-		if !stopping && c.machine.MaySnapshot() { // a split or a restore may have begun meanwhile
+		if !stopping && c.large.MaySnapshot() { // a split or a restore may have begun meanwhile
 			c.writeSnapshot()
 		}
 	})
@@ -336,7 +318,7 @@ func (c *compactor) snapshotWithinMemory() error {
 }
 
 func (c *compactor) noteSaved(state int64) {
-	metas, err := c.snapshots.List()
+	metas, err := c.store.Snapshots.List()
 	if err == nil && len(metas) > 0 { // otherwise the scrub finds the damage
 		c.saved.Store(&savedSnapshot{index: metas[0].Index, bytes: metas[0].Size, state: state})
 	}

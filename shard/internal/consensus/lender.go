@@ -67,7 +67,7 @@ func (r *Replica) storedSnapshot() StoredSnapshot {
 	return StoredSnapshot{
 		ID: m.ID, Index: m.Index, Term: m.Term, Size: m.Size,
 		Members: raft.EncodeConfiguration(m.Configuration), MembersIndex: m.ConfigurationIndex,
-		Agreed: r.audit != nil && r.audit.Agreed() >= r.compactor.stateIndex.Load(),
+		Agreed: r.compactor.audit != nil && r.compactor.audit.Agreed() >= r.compactor.stateIndex.Load(),
 	}
 }
 

@@ -88,7 +88,6 @@ type Config struct {
 type Replica struct {
 	instance
 	first func() []byte // see Config; never nil
-	audit Audit         // may be nil
 
 	// Leading and proposing.
 	leadership *leadership
@@ -117,6 +116,7 @@ type Replica struct {
 	end       uint64        // the last index of the log at the start
 	caughtUp  atomic.Bool   // see CaughtUp
 	settling  atomic.Uint64 // the end of the leader's log at the last call of Settle
+	admission *admission
 	commits   commitGuard
 	witnessed witness.Register
 
@@ -148,7 +148,6 @@ func (h *Host) Open(c Config) (*Replica, error) {
 	if r.first == nil {
 		r.first = r.blank
 	}
-	r.audit = c.Audit
 	voters := c.Members.Voters
 	first := len(voters) > 0 && voters[0].Node == r.node && (len(voters) == 1 || !h.cfg.Store.Born(c.Group, c.Generation))
 	if err := r.start(c); err != nil {
@@ -161,44 +160,56 @@ func (h *Host) Open(c Config) (*Replica, error) {
 	return r, nil
 }
 
-func (r *Replica) start(c Config) (err error) {
+func (r *Replica) start(c Config) error {
 	opened := time.Now()
 	history, err := r.checkStored(c)
 	if err != nil {
 		return err
 	}
+	r.connect(c, history)
 	conf := raftConfig(r.id, r.host.cfg, raftLogger(r.log))
-	admission := &admission{group: r.group, floor: firstTerm(c.Generation), readable: c.Readable, store: r.store, log: r.log}
+	err = r.openLog(c, conf)
+	if err == nil {
+		r.buildParts(c, opened)
+		err = r.startRaft(conf)
+	}
+	if closer, ok := r.transport.(raft.WithClose); ok && err != nil { // the node may run on, and nobody would answer
+		return errors.Join(err, closer.Close())
+	}
+	return err
+}
+
+// connect builds what admit needs, and then the transport. Messages can arrive from then on.
+func (r *Replica) connect(c Config, history witness.History) {
+	r.admission = &admission{group: r.group, floor: firstTerm(c.Generation), readable: c.Readable, store: r.store, log: r.log}
 	r.commits = commitGuard{
-		store: r.store, term: admission.term, onConflict: c.OnConflict, recoveryGap: c.RecoveryGap, history: history,
+		store: r.store, term: r.admission.term, onConflict: c.OnConflict, recoveryGap: c.RecoveryGap, history: history,
 		termStarts: func(node string) []witness.Entry { return r.host.cfg.TermStarts(r.host.ctx, node, r.group) },
 	}
 	r.holders = newHolders(func() []raft.Server {
-		if started := admission.running.Load(); started != nil {
+		if started := r.admission.running.Load(); started != nil {
 			return servers(started, func(s raft.Server) bool { return s.ID != r.id })
 		}
 		return nil
 	}, r.recall)
-	r.votes = &voteStore{store: r.store, self: r.id, state: admission.state, entered: func() { r.timeouts.enterTerm() }}
-	transport := r.host.network.Transport(r.id, func(from string, message any) error { return r.admit(admission, from, message) })
-	r.transport = transport
-	r.timeouts = newTimeouts(&r.instance, transport)
-	if reporter, ok := transport.(unreadReporter); ok && c.Unread != nil {
+	r.votes = &voteStore{store: r.store, self: r.id, state: r.admission.state, entered: func() { r.timeouts.enterTerm() }}
+	r.transport = r.host.network.Transport(r.id, r.admit)
+	r.timeouts = newTimeouts(&r.instance)
+	if reporter, ok := r.transport.(unreadReporter); ok && c.Unread != nil {
 		reporter.ReportUnread(c.Unread)
 	}
-	defer func() {
-		if closer, ok := transport.(raft.WithClose); ok && err != nil { // the node may run on, and nobody would answer
-			err = errors.Join(err, closer.Close())
-		}
-	}()
-	if err := bootstrap(conf, c, r.host.cfg.Store, r.store, transport); err != nil {
+}
+
+// openLog also bootstraps a new replica, and finds out whether an old one is dormant.
+func (r *Replica) openLog(c Config, conf *raft.Config) (err error) {
+	if err := bootstrap(conf, c, r.host.cfg.Store, r.store, r.transport); err != nil {
 		return err
 	}
 	if r.end, err = r.store.Logs.LastIndex(); err != nil {
 		return fmt.Errorf("find the end of group %d's log: %w", r.group, err)
 	}
 	r.logs = newAheadLogs(gapLogs{r.store.Logs}, c.Received, func() bool {
-		started := admission.running.Load() // r.raft is set only after its main loop has started
+		started := r.admission.running.Load() // r.raft is set only after its main loop has started
 		return started != nil && started.State() == raft.Leader
 	}, r.nudge)
 	r.logs.retention.most = c.Retention
@@ -213,19 +224,34 @@ func (r *Replica) start(c Config) (err error) {
 	}
 	r.dormant.Store(dormant)
 	r.large.UseLog(r.command)
-	snapshots := &provenSnapshots{SnapshotStore: r.store.Snapshots, logs: r.logs, machine: c.Machine, refuses: r.refusesSnapshots, cold: r.Cold, log: r.log}
+	return nil
+}
+
+// buildParts must be called before Raft starts, because Raft restores the newest snapshot at once.
+func (r *Replica) buildParts(c Config, opened time.Time) {
+	in := &r.instance
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.votes.closed = r.ctx.Done()
-	r.announcer = newAnnouncer(transport, r.id, r.followers, func() uint64 { return r.raft.LastIndex() })
-	r.leadership = newLeadership(&r.instance, r.announcer, r.Dormant, r.beginTerm)
-	r.leases = newReadLeases(&r.instance, r.leadership, r.holders, c, opened)
-	r.buildSnapshotParts(c.Cold)
-	fsm := &replicaFSM{BatchingFSM: c.Machine, replica: r, snapshots: snapshots}
+	r.announcer = newAnnouncer(r.transport, r.id, r.followers, func() uint64 { return r.raft.LastIndex() })
+	r.leadership = newLeadership(in, r.announcer, r.Dormant, r.beginTerm)
+	r.leases = newReadLeases(in, r.leadership, r.holders, c, opened)
+	r.compactor = newCompactor(r, c.Audit)
+	r.scrubber = &scrubber{instance: in, compactor: r.compactor, replica: r}
+	r.coldLog = &coldLog{instance: in, compactor: r.compactor, commits: &r.commits, dormant: &r.dormant, woken: r.leadership.changed.Send}
+	r.coldLog.cold.Store(c.Cold)
+	r.fetcher = &fetcher{instance: in, compactor: r.compactor, scrubber: r.scrubber, coldLog: r.coldLog}
+	r.loans = &loans{instance: in}
+	r.wakeups = &wakeups{instance: in}
+}
+
+func (r *Replica) startRaft(conf *raft.Config) (err error) {
+	snapshots := &provenSnapshots{SnapshotStore: r.store.Snapshots, logs: r.logs, machine: r.machine, refuses: r.refusesSnapshots, cold: r.Cold, log: r.log}
+	fsm := &replicaFSM{BatchingFSM: r.machine, replica: r, snapshots: snapshots}
 	var m *moves
 	if r.stateBytes != nil {
 		m = &r.host.moves
 	}
-	outgoing := replicationTransport{newReleasedTransport(r.ctx, transport, r.logs, r.holders, m, r.commitLimit), admission.term, r}
+	outgoing := replicationTransport{newReleasedTransport(r.ctx, r.transport, r.logs, r.holders, m, r.commitLimit), r.admission.term, r}
 	logs := lazyLogs{LogStore: r.logs, end: r.end, recovered: r.store.RecoveredCommand}
 	if r.host.cfg.SnapshotMemory > 0 {
 		logs.recent = r.store.RecentCommand
@@ -240,29 +266,16 @@ func (r *Replica) start(c Config) (err error) {
 		return errors.Join(err, r.raft.Shutdown().Error())
 	}
 	r.timeouts.start()
-	r.compactor.raft = r.raft
-	admission.running.Store(r.raft)
+	r.admission.running.Store(r.raft)
 	r.raft.RegisterObserver(raft.NewObserver(nil, false, r.leadership.observe))
 	r.raft.RegisterObserver(raft.NewObserver(nil, false, r.votes.observe))
 	r.wg.Go(r.leadership.watch)
 	return nil
 }
 
-// buildSnapshotParts must be called before Raft starts, because Raft restores the newest snapshot at once.
-func (r *Replica) buildSnapshotParts(cold bool) {
-	in := &r.instance
-	r.compactor = newCompactor(r)
-	r.scrubber = &scrubber{instance: in, compactor: r.compactor, replica: r}
-	r.coldLog = &coldLog{instance: in, compactor: r.compactor, commits: &r.commits, dormant: &r.dormant, woken: r.leadership.changed.Send}
-	r.coldLog.cold.Store(cold)
-	r.fetcher = &fetcher{instance: in, compactor: r.compactor, scrubber: r.scrubber, coldLog: r.coldLog}
-	r.loans = &loans{instance: in}
-	r.wakeups = &wakeups{instance: in}
-}
-
 // admit returns an error for a message that must not reach Raft, and notes what the others tell.
-func (r *Replica) admit(admission *admission, from string, message any) error {
-	if err := admission.check(from, message); err != nil {
+func (r *Replica) admit(from string, message any) error {
+	if err := r.admission.check(from, message); err != nil {
 		return err
 	}
 	if err := r.commits.check(from, message); err != nil {
@@ -275,7 +288,7 @@ func (r *Replica) admit(admission *admission, from string, message any) error {
 	if m, append := message.(*raft.AppendEntriesRequest); append {
 		r.witnessLeader(from, m)
 		r.holders.tell(m.LeaderCommitIndex)
-	} else if started := admission.running.Load(); started != nil {
+	} else if started := r.admission.running.Load(); started != nil {
 		vouch(started, message)
 	}
 	return nil

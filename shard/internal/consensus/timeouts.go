@@ -50,9 +50,9 @@ type timeouts struct {
 	answers map[raft.ServerID]time.Time
 }
 
-func newTimeouts(in *instance, transport raft.Transport) *timeouts {
+func newTimeouts(in *instance) *timeouts {
 	t := &timeouts{instance: in, answers: map[raft.ServerID]time.Time{}}
-	t.resigner, _ = transport.(resigner)
+	t.resigner, _ = in.transport.(resigner)
 	return t
 }
 
