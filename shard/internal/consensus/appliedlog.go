@@ -12,10 +12,7 @@ type appliedLog struct{ entries, bytes atomic.Int64 }
 
 // add returns the replay cost of the entries.
 func (a *appliedLog) add(logs []*raft.Log) int64 {
-	var bytes int64
-	for _, l := range logs {
-		bytes += int64(len(l.Data))
-	}
+	bytes := int64(dataBytes(logs))
 	a.count(int64(len(logs)), bytes)
 	return replayCost(int64(len(logs)), bytes)
 }

@@ -216,7 +216,7 @@ func (c *coldLog) replayOwnFiles(installs int) error {
 
 // loadOwnSnapshot returns the snapshot's index, or 0 if there is none.
 func (c *coldLog) loadOwnSnapshot() (uint64, error) {
-	state, index, bytes, err := c.openSnapshot()
+	state, index, bytes, err := c.OpenSnapshot()
 	if err != nil || index == 0 {
 		return 0, err
 	}

@@ -130,7 +130,7 @@ func (l *lifeline) ends(quiet uint64) bool {
 // confirm reports whether this replica is in a term, to the leader of that term on another node.
 func (l *readLeases) confirm(term uint64, leader string, quiet uint64) bool {
 	l.confirmations.noteOwn(term, leader, quiet)
-	return l.term() == term
+	return l.Term() == term
 }
 
 // Vouch returns the replica's term. If the caller tells it to the group's leader, that counts as a
@@ -140,16 +140,16 @@ func (r *Replica) Vouch() uint64 { return r.leases.vouch() }
 
 func (l *readLeases) vouch() uint64 {
 	for {
-		term := l.term()
-		leader := l.leader()
-		if l.term() != term {
+		term := l.Term()
+		leader := l.Leader()
+		if l.Term() != term {
 			continue // it may be the leader of the next term
 		}
 		if leader == "" || l.isCold(leader) {
 			return 0
 		}
 		l.confirmations.note(term, leader)
-		if l.term() == term {
+		if l.Term() == term {
 			return term
 		}
 	}

@@ -343,7 +343,7 @@ func (r *instance) startElection() {
 
 // mayReplace reports whether this replica follows nobody but leader, and no election of another one is under way.
 func (r *Replica) mayReplace(leader string) bool {
-	follows := r.leader()
+	follows := r.Leader()
 	electing := r.votes.storing.Load() || r.timeouts.awaitsVotes()
 	return r.raft.State() == raft.Follower && !electing && (follows == leader || follows == "")
 }

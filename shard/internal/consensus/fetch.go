@@ -110,8 +110,8 @@ func (f *fetcher) request(o offer) {
 
 // askOthers returns the offers of the voters that are awake. The leader's comes last, since its node has most work.
 func (f *fetcher) askOthers() (offers []offer) {
-	leader := f.leader()
-	nodes := slices.DeleteFunc(f.voterNodes(), func(node string) bool { return node == f.node || node == leader })
+	leader := f.Leader()
+	nodes := slices.DeleteFunc(f.Voters(), func(node string) bool { return node == f.node || node == leader })
 	if leader != "" && leader != f.node {
 		nodes = append(nodes, leader)
 	}

@@ -5,7 +5,6 @@ import (
 	"io"
 	"maps"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
@@ -168,9 +167,7 @@ func (h *holders) forget() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	members := h.others()
-	maps.DeleteFunc(h.byID, func(id raft.ServerID, _ *holder) bool {
-		return !slices.ContainsFunc(members, func(s raft.Server) bool { return s.ID == id })
-	})
+	maps.DeleteFunc(h.byID, func(id raft.ServerID, _ *holder) bool { return !hasID(members, id) })
 }
 
 // admit allows leases to a replica that joins, even if it was barred before.

@@ -39,9 +39,11 @@ type instance struct {
 	calls tasks.Group     // calls that wait for Raft or for other voters; Close waits for them before it stops Raft
 }
 
-func (r *instance) term() uint64 { return r.raft.CurrentTerm() }
+// Term returns the current term.
+func (r *instance) Term() uint64 { return r.raft.CurrentTerm() }
 
-func (r *instance) leader() string {
+// Leader returns the node that leads, as far as this replica knows, or "".
+func (r *instance) Leader() string {
 	_, id := r.raft.LeaderWithID()
 	return nodeOf(id)
 }
@@ -52,7 +54,8 @@ func (r *instance) leads() (term uint64, ok bool) {
 	return term, r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term
 }
 
-func (r *instance) voterNodes() (nodes []string) {
+// Voters returns the nodes that vote, by the newest configuration, with this one.
+func (r *instance) Voters() (nodes []string) {
 	for _, s := range r.voters() {
 		nodes = append(nodes, nodeOf(s.ID))
 	}
@@ -71,7 +74,7 @@ func (r *instance) followers() []raft.Server {
 
 // majorityWith reports whether this replica and the one on node are a majority of the voters.
 func (r *instance) majorityWith(node string) bool {
-	voters := r.voterNodes()
+	voters := r.Voters()
 	return len(voters) <= 3 && slices.Contains(voters, node)
 }
 
@@ -144,7 +147,8 @@ func (r *instance) command(index uint64) ([]byte, error) {
 	return entry.Data, nil
 }
 
-func (r *instance) openSnapshot() (state io.ReadCloser, index uint64, bytes int64, err error) {
+// OpenSnapshot opens the newest snapshot. Without any, it returns an empty one at index 0.
+func (r *instance) OpenSnapshot() (state io.ReadCloser, index uint64, bytes int64, err error) {
 	metas, err := r.store.Snapshots.List()
 	if err != nil || len(metas) == 0 {
 		return io.NopCloser(strings.NewReader("")), 0, 0, err

@@ -80,7 +80,7 @@ func (l *leadership) watch() {
 			if was != 0 {
 				l.log.Info("this node no longer leads the group", "term", was)
 			}
-			if leader := l.leader(); leader != "" && leader != l.node {
+			if leader := l.Leader(); leader != "" && leader != l.node {
 				l.deposition.noteOtherLeader()
 			}
 		case l.ready.Load() != term:
@@ -186,12 +186,6 @@ func (l *leadership) ledFor(d time.Duration) bool {
 	defer l.mu.Unlock()
 	return time.Since(l.since) >= d
 }
-
-// Leader returns the node that leads, as far as this replica knows, or "".
-func (r *Replica) Leader() string { return r.leader() }
-
-// Term returns the current term.
-func (r *Replica) Term() uint64 { return r.term() }
 
 // pace makes a leader send its next heartbeats now, or as soon as the last ones are answered. Raft
 // does that to verify its leadership. The result is ignored, because no answer may depend on it:

@@ -31,9 +31,6 @@ func nodeOf(id raft.ServerID) string {
 	return node
 }
 
-// Voters returns the nodes that vote, by the newest configuration, with this one.
-func (r *Replica) Voters() (nodes []string) { return r.voterNodes() }
-
 func servers(of *raft.Raft, wanted func(raft.Server) bool) (servers []raft.Server) {
 	future := of.GetConfiguration()
 	if future.Error() != nil { // this version of Raft returns none

@@ -77,7 +77,7 @@ func (l *readLeases) readIndexFor(ctx context.Context, node string, term uint64)
 
 // leadersIndex returns the group's read index, on whatever node the leader is.
 func (l *readLeases) leadersIndex(ctx context.Context) (uint64, error) {
-	if leader := l.leader(); leader != l.node {
+	if leader := l.Leader(); leader != l.node {
 		return l.askIndex(ctx, leader)
 	}
 	return l.awaitReadIndex(ctx)

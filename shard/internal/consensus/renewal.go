@@ -55,7 +55,7 @@ func (h *Host) getLeases(due []*readLeases) {
 	byLeader := map[string][]*renewal{}
 	for _, l := range due {
 		x := &renewal{leases: l, claim: Claim{Group: l.group}, lease: l.own.begin()}
-		leader := l.leader()
+		leader := l.Leader()
 		byLeader[leader] = append(byLeader[leader], x)
 	}
 	var asking sync.WaitGroup

@@ -114,8 +114,3 @@ func (r *Replica) openEntry(index uint64, entry *raft.Log) (rest *io.LimitedRead
 	}
 	return r.store.OpenEntry(index, entry)
 }
-
-// OpenSnapshot opens the newest snapshot. Without any, it returns an empty one at index 0.
-func (r *Replica) OpenSnapshot() (state io.ReadCloser, index uint64, size int64, err error) {
-	return r.openSnapshot()
-}

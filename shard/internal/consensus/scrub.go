@@ -174,7 +174,7 @@ func (s *scrubber) noteRepaired() {
 }
 
 func (s *scrubber) askForEntry(ctx context.Context) {
-	switch leader := s.leader(); {
+	switch leader := s.Leader(); {
 	case leader == s.node:
 		s.host.AppendBlank(ctx, s.group)
 	case leader != "" && s.host.cfg.AskBlank != nil:

@@ -43,9 +43,9 @@ func (p *snapshotPace) persist(ctx context.Context, s raft.FSMSnapshot, state in
 	p.writing.Add(1)
 	defer p.writing.Add(-1)
 	var checked time.Time
-	counted := &progressSink{SnapshotSink: sink, total: &p.written}
-	defer func() { p.written.Add(-counted.own) }()
-	return p.preserved.persist(s, &stoppingSink{counted, ctx.Err, state}, func(n int) {
+	counted := &progressSink{SnapshotSink: sink, stopped: ctx.Err, total: &p.written, size: state}
+	defer func() { p.written.Add(-counted.written) }()
+	return p.preserved.persist(s, counted, func(n int) {
 		now := time.Now()
 		if now.Sub(checked) >= growthPeriod/2 {
 			checked = now
@@ -106,30 +106,20 @@ func (s pacedSink) Write(b []byte) (int, error) {
 	return s.SnapshotSink.Write(b)
 }
 
-// progressSink adds the bytes of a snapshot to a total.
+// progressSink adds the bytes of a snapshot to a total. It refuses a rest that would delay the replica's stop.
 type progressSink struct {
 	raft.SnapshotSink
-	total *atomic.Int64
-	own   int64
+	stopped func() error
+	total   *atomic.Int64
+	size    int64 // bytes, about
+	written int64
 }
 
 func (s *progressSink) Write(b []byte) (int, error) {
-	s.own += int64(len(b))
-	s.total.Add(int64(len(b)))
-	return s.SnapshotSink.Write(b)
-}
-
-// stoppingSink refuses the rest of a snapshot that would delay the replica's stop.
-type stoppingSink struct {
-	raft.SnapshotSink
-	stopped func() error
-	rest    int64 // bytes, about
-}
-
-func (s *stoppingSink) Write(b []byte) (int, error) {
-	if s.rest > longestRest && s.stopped() != nil {
+	if s.size-s.written > longestRest && s.stopped() != nil {
 		return 0, errStopping
 	}
-	s.rest -= int64(len(b))
+	s.written += int64(len(b))
+	s.total.Add(int64(len(b)))
 	return s.SnapshotSink.Write(b)
 }

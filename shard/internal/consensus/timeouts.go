@@ -111,7 +111,7 @@ func (t *timeouts) check() {
 }
 
 func (t *timeouts) adjustLocked() {
-	leader := t.leader()
+	leader := t.Leader()
 	if leader != "" {
 		t.terms = 0
 	}

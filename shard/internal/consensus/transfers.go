@@ -114,10 +114,7 @@ func (t *transfers) stored(entries []*raft.Log) {
 	if !t.any.Load() {
 		return
 	}
-	var bytes int64
-	for _, e := range entries {
-		bytes += int64(len(e.Data))
-	}
+	bytes := int64(dataBytes(entries))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, x := range t.open {
