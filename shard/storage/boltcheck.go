@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 
 	"go.etcd.io/bbolt"
+	"golang.org/x/sys/unix"
 )
 
 // minBoltBytes is the size of an empty database with the smallest pages.
@@ -45,8 +46,8 @@ func readCheckedBolt(path string) (_ *bbolt.DB, close func(), _ error) {
 
 // close releases the lock first. Bolt leaves that to the closing of the descriptor, of which a process that is just being started has a copy.
 func (r boltReader) close() {
-	unlock(r.file)
-	_ = r.Close() // nothing was written
+	_ = unix.Flock(int(r.file.Fd()), unix.LOCK_UN) // otherwise it ends with the last descriptor
+	_ = r.Close()                                  // nothing was written
 }
 
 // checkBolt returns ErrDamaged for a bolt database that cannot be read. Bolt itself panics at

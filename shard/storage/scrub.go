@@ -3,6 +3,8 @@ package storage
 import (
 	"os"
 	"path/filepath"
+
+	"github.com/ringraft/ringraft/shard/storage/internal/sharedlog"
 )
 
 // This file serves the check of snapshots in package consensus. That repeats its steps, so they return no errors.
@@ -14,7 +16,7 @@ func (s *fileSnapshots) Uncache(id string) {
 		return
 	}
 	defer state.Close()
-	dropCachedPages(state)
+	sharedlog.Uncache(state)
 }
 
 // Discard hides all finished snapshots from Raft. Their remains tell a start that the replica is damaged, until there is a new one.

@@ -52,7 +52,7 @@ func (d *Dir) copyWALs(ctx context.Context, replicas []ReplicaID) error {
 	if err != nil {
 		return err
 	}
-	converter := wal.NewConverter(wal.Config{OpenBolt: readCheckedBolt, Damaged: damaged})
+	converter := wal.Converter{OpenBolt: readCheckedBolt, Damaged: damaged}
 	for _, id := range replicas {
 		err = converter.Copy(ctx, d.walDir(id), log, sharedlog.ID(id))
 		if _, quarantined := d.Quarantined(id.Group); quarantined && errors.Is(err, ErrDamaged) {

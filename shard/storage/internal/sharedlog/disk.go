@@ -82,7 +82,7 @@ type osFile struct{ *os.File }
 
 func (f osFile) reserve(size int64) error { return reserve(f.File, size) }
 
-func (f osFile) uncache() { uncache(f.File) }
+func (f osFile) uncache() { Uncache(f.File) }
 
 func (f osFile) sync() error {
 	return syncContent(f.File)

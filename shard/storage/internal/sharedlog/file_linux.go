@@ -30,4 +30,5 @@ func syncContent(f *os.File) error {
 	}
 }
 
-func uncache(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
+// Uncache drops a file from the page cache.
+func Uncache(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }

@@ -10,4 +10,5 @@ func reserve(*os.File, int64) error { return nil }
 // syncContent puts a file on disk.
 func syncContent(f *os.File) error { return f.Sync() }
 
-func uncache(*os.File) {}
+// Uncache does nothing on this system.
+func Uncache(*os.File) {}

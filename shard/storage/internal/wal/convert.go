@@ -19,19 +19,13 @@ import (
 // deletions.
 const metaFile = "wal-meta.db"
 
-// Config has what a Converter needs of the data directory. Both fields are required.
-type Config struct {
+// Converter copies logs of the kind wal into a shared log. Both fields are required.
+type Converter struct {
 	// OpenBolt checks a bolt database, and opens it for reading.
 	OpenBolt func(path string) (db *bbolt.DB, close func(), err error)
 	// Damaged returns the error for a file that is not as it was written.
 	Damaged func(path string, reason error) error
 }
-
-// Converter copies logs of the kind wal into a shared log.
-type Converter struct{ cfg Config }
-
-// NewConverter returns a Converter. It holds no file open.
-func NewConverter(cfg Config) *Converter { return &Converter{cfg} }
 
 // Copy creates the replica id in a shared log, with the entries of the log in dir. After an error, it may have only some of them.
 func (c *Converter) Copy(ctx context.Context, dir string, log *sharedlog.Log, id sharedlog.ID) error {
@@ -64,7 +58,7 @@ func (c *Converter) read(dir string, visit func([]*raft.Log) error) error {
 		}
 		entries, err := s.entries(file)
 		if err != nil {
-			return c.cfg.Damaged(path, err)
+			return c.Damaged(path, err)
 		}
 		if err := visit(entries); err != nil {
 			return err
@@ -75,7 +69,7 @@ func (c *Converter) read(dir string, visit func([]*raft.Log) error) error {
 
 // segments returns the segments of a log, the oldest first.
 func (c *Converter) segments(path string) ([]segment, error) {
-	db, closeDB, err := c.cfg.OpenBolt(path)
+	db, closeDB, err := c.OpenBolt(path)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +86,7 @@ func (c *Converter) segments(path string) ([]segment, error) {
 		err = checkSegments(meta.Segments)
 	}
 	if err != nil {
-		return nil, c.cfg.Damaged(path, err)
+		return nil, c.Damaged(path, err)
 	}
 	return meta.Segments, nil
 }

@@ -41,7 +41,8 @@ func walSegments(path string) ([]segment, error) {
 		db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true})
 		return db, func() { db.Close() }, err
 	}
-	return NewConverter(Config{OpenBolt: open, Damaged: func(_ string, reason error) error { return reason }}).segments(path)
+	converter := Converter{OpenBolt: open, Damaged: func(_ string, reason error) error { return reason }}
+	return converter.segments(path)
 }
 
 // lastSegment returns the last segment of group 1, and where its batches end.

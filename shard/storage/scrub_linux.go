@@ -1,9 +1,0 @@
-package storage
-
-import (
-	"os"
-
-	"golang.org/x/sys/unix"
-)
-
-func dropCachedPages(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
