@@ -277,14 +277,7 @@ func (c *consumer) handleEvents(ctx context.Context, p *eventPart) bool {
 
 // renew keeps the parts that are being handled.
 func (c *consumer) renew(ctx context.Context) {
-	tick := time.NewTicker(c.lease / 3)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for tasks.Pause(ctx, c.lease/3) {
 		c.mu.Lock()
 		for p := range c.held {
 			c.reports.Add(report{part: p})

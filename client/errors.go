@@ -1,8 +1,6 @@
 package client
 
 import (
-	"context"
-
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -23,11 +21,6 @@ var (
 	// ErrClosed means that the client is closed. It also matches ErrUnavailable.
 	ErrClosed = caller.ErrClosed
 )
-
-// gaveUp returns the error of a caller whose context has ended while it waited for others. Nothing was done for it.
-func gaveUp(ctx context.Context) error {
-	return &op.Error{Kind: op.KindUnavailable, Message: "the call ended while it waited for another one: " + context.Cause(ctx).Error(), Cause: ctx.Err()}
-}
 
 // failure returns the error of a call that the cluster did not do.
 func failure(err *op.Error) error {

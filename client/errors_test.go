@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/ringraft/ringraft/client/cacheaside"
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/sealed"
@@ -19,7 +20,7 @@ func TestTheCauseOfAContextIsNoOutcome(t *testing.T) {
 		<-sending.Done()
 		return op.Result{}
 	})
-	for _, err := range []error{c.Counter("k").Add(ctx, 1), gaveUp(ctx)} {
+	for _, err := range []error{c.Counter("k").Add(ctx, 1), cacheaside.GaveUp(ctx)} {
 		if errors.Is(err, ErrRefused) || !errors.Is(err, context.Canceled) {
 			t.Errorf("err = %v; want it to match context.Canceled, and not ErrRefused", err)
 		}

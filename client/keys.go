@@ -23,14 +23,8 @@ type Stat struct {
 
 // Get returns the value of key. If key does not exist, the error is ErrNotFound.
 func (c *Client) Get(ctx context.Context, key string, opts ...ReadOption) (Value, error) {
-	res, err := c.do(ctx, op.Get{Key: []byte(key)}, c.readOptions(opts).level)
-	if err != nil {
-		return Value{}, err
-	}
-	if !res.Found {
-		return Value{}, ErrNotFound
-	}
-	return Value{Bytes: res.Value, Version: res.Version, TTL: duration(res.TTL)}, nil
+	res, err := found(c.do(ctx, op.Get{Key: []byte(key)}, c.readOptions(opts).level))
+	return Value{Bytes: res.Value, Version: res.Version, TTL: duration(res.TTL)}, err
 }
 
 // Stat returns the size, version and time to live of key. If key does not exist, the error is

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ringraft/ringraft/client/cacheaside"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/lockop"
 )
@@ -70,7 +71,7 @@ func (l *Limiter) Take(ctx context.Context) (Taken, error) {
 	case l.turn <- struct{}{}:
 		defer func() { <-l.turn }()
 	case <-ctx.Done():
-		return Taken{}, gaveUp(ctx)
+		return Taken{}, cacheaside.GaveUp(ctx)
 	}
 	if l.left == 0 || time.Now().After(l.ends) {
 		t, err := l.client.Take(ctx, l.name, l.batch, l.rate)

@@ -48,7 +48,7 @@ func (c *call) outcomeSoFar(ctx context.Context, came Arrival) Outcome {
 		}
 	default:
 	}
-	return Outcome{Err: gaveUp(ctx)}
+	return Outcome{Err: GaveUp(ctx)}
 }
 
 func keysOf(calls []*call) []string {

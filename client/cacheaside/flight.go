@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 const (
@@ -30,7 +31,7 @@ type flight struct {
 	calls       []*call
 	ctx         context.Context // ends when all callers have left
 	cancel      context.CancelCauseFunc
-	joined      chan struct{} // says that a caller has joined
+	joined      tasks.Signal // says that a caller has joined
 
 	// The mutex of loads guards these.
 	index   map[string]*call // in which later callers find its calls
@@ -46,13 +47,6 @@ func (f *flight) add(m Missing) *call {
 	f.calls = append(f.calls, c)
 	f.index[m.Key] = c
 	return c
-}
-
-func (f *flight) noteJoin() {
-	select {
-	case f.joined <- struct{}{}:
-	default:
-	}
 }
 
 func (f *flight) detachLocked(calls ...*call) {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
@@ -126,7 +127,7 @@ func (l *Loads) join(ctx context.Context, missing []Missing, open []int, own *fl
 		if c == nil {
 			c = own.add(missing[i])
 		} else {
-			c.flight.noteJoin()
+			c.flight.joined.Send()
 		}
 		c.flight.callers++
 		calls = append(calls, c)
@@ -156,7 +157,7 @@ func (l *Loads) leave(calls []*call) {
 
 // startLocked gives the flight the values of ctx, but not its end.
 func (l *Loads) startLocked(ctx context.Context, f *flight) {
-	f.joined = make(chan struct{}, 1)
+	f.joined = tasks.NewSignal()
 	f.ctx, f.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	if l.ctx.Err() != nil {
 		f.cancel(caller.ErrClosed)

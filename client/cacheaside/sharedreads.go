@@ -28,7 +28,7 @@ func (s *sharedReads) await(ctx context.Context, key string, age time.Duration, 
 	case <-r.done:
 		return r.outcome.Entry, r.outcome.Err
 	case <-ctx.Done():
-		return Entry{}, gaveUp(ctx)
+		return Entry{}, GaveUp(ctx)
 	}
 }
 
