@@ -16,7 +16,7 @@ import (
 // majority still serves its status and local reads.
 const loginPatience = 10 * time.Second
 
-// Configure applies a part of this node's configuration to the cluster. decide gets the latest state, and returns an clusterop.SetConfig, an
+// Configure applies a part of this node's configuration to the cluster. decide gets the latest state, and returns a clusterop.SetConfig, an
 // clusterop.SetUser or nil. It is called again if another change comes in between. Configure returns the state afterwards. It tries until ctx ends
 // or the change is refused. The node must have started. Programs have no use for it.
 func (n *Node) Configure(ctx context.Context, decide func(replaced.Cluster) op.Op) (replaced.Cluster, error) {

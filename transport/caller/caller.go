@@ -115,7 +115,7 @@ func (c *Caller) Do(ctx context.Context, o op.Op, opts Options) (res op.Result) 
 	return res
 }
 
-// doTxn is Do for an txnop.Txn. Its large variables stay off the stacks of other calls, of which thousands may be waiting.
+// doTxn is Do for a txnop.Txn. Its large variables stay off the stacks of other calls, of which thousands may be waiting.
 func (c *Caller) doTxn(ctx context.Context, o op.Op, opts Options) op.Result {
 	txn := o.(txnop.Txn)
 	if len(txn.Else) > 0 && c.stages(o) { // a node could send it in pieces, but clients and idempotent requests cannot

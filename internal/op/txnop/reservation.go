@@ -10,7 +10,7 @@ func ticketOf(compares []op.Compare) op.Ticket {
 	return op.TicketAt(compares[len(compares)-1].Key)
 }
 
-// UnderReservation returns the compare of a [op.Ticket] without an overdraft.
+// UnderReservation returns the compare of an [op.Ticket] without an overdraft.
 func UnderReservation(slot uint16, id uint64, quiet bool) op.Compare {
 	return op.Ticket{Reservation: id, Quiet: quiet}.Compare(slot)
 }

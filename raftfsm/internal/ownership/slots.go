@@ -67,7 +67,7 @@ func AfterReset(epoch uint64, owns func(slot uint16) bool) Slots {
 	return slots
 }
 
-// AfterSplit returns the slots behind an groupop.Split at an index. The child keeps those that the parent gives up.
+// AfterSplit returns the slots behind a groupop.Split at an index. The child keeps those that the parent gives up.
 func (o Slots) AfterSplit(split groupop.Split, index uint64) Slots {
 	moving := SetOf(split.Slots)
 	o.Split = split.Change

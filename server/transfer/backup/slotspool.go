@@ -16,7 +16,7 @@ const chunkBytes = 8 << 10
 // The head of a record has its length, and one more than the number of its dictionary or 0. Each has four bytes.
 const headBytes = 8
 
-// slotSpool collects records by slot in a file. Each is stored as a head and an groupop.Adopt.
+// slotSpool collects records by slot in a file. Each is stored as a head and a groupop.Adopt.
 type slotSpool struct {
 	file         *tempfile.Spool
 	chunks       [op.Slots][]tempfile.Extent

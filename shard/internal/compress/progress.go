@@ -10,7 +10,7 @@ import (
 // arrivalTime is how long a learned dictionary counts as being on its way through the log.
 const arrivalTime = 5 * time.Second
 
-// Progress returns the fields Dictionaries and Learning of an clusterop.RuleReport. Imports wait by them.
+// Progress returns the fields Dictionaries and Learning of a clusterop.RuleReport. Imports wait by them.
 func (c *Compressor) Progress() (dictionaries, learning []string) {
 	current := map[string]bool{} // a flush retires a dictionary before its scope hears of that
 	for _, d := range c.group.FSM.Usage().Dictionaries() {

@@ -19,9 +19,9 @@ type Leader struct {
 	clockWatch clockWatch
 	warned     evictionWarning // only the node's maintenance uses it
 
-	sweeping    atomic.Bool // an groupop.Sweep has no outcome yet
+	sweeping    atomic.Bool // a groupop.Sweep has no outcome yet
 	requeuing   atomic.Bool // an op.Requeue has no outcome yet
-	configuring atomic.Bool // an groupop.Configure has no outcome yet
+	configuring atomic.Bool // a groupop.Configure has no outcome yet
 	resolving   atomic.Bool // abandoned transactions are being finished
 }
 

@@ -11,7 +11,7 @@ const (
 	Touch         Kind = 4  // keys that reads used: reads.TouchRequest → reads.TouchReply
 	Status        Kind = 5  // nothing → clusterop.NodeStatus
 	Propose       Kind = 6  // a meta.Command for the meta leader → meta.Result
-	Transfer      Kind = 7  // an clusterop.Transfer for a group's leader → meta.Result
+	Transfer      Kind = 7  // a clusterop.Transfer for a group's leader → meta.Result
 	Latest        Kind = 8  // a question and reads, for a group's leader → see package reads
 	Serve         Kind = 9  // an op.Request → op.Result
 	FailureReport Kind = 10 // a report that a node is gone, or back → nothing
@@ -47,7 +47,7 @@ const (
 	GroupEntry    Kind = 16 // the id of a group, for the meta leader → what the newest map says of it
 	Map           Kind = 18 // the epoch of the caller's map → a newer one, or nothing
 	Backup        Kind = 30 // for a group's leader: a backup.Call → backup.Answer
-	ReadCopy      Kind = 20 // an clusterop.ReadSaved for this node → copies.Part
+	ReadCopy      Kind = 20 // a clusterop.ReadSaved for this node → copies.Part
 	Seed          Kind = 23 // create a replica of a new group: a split.SeedRequest → split.ChildStatus
 	ParentEntries Kind = 24 // entries for a new group, and how far is it? A split.EntriesRequest → split.ChildStatus
 	Wake          Kind = 33 // for a group's leader: a split.WakeCall → split.WakeAnswer

@@ -1,7 +1,7 @@
 // Package exec runs Redis commands once, on this node, and commits the records that they have changed.
 //
 // Commands run in a [Tx]. It reads the memory of this node's replicas, and keeps its writes to itself. Jobs that wait at the same time
-// share one. The commit is an txnop.Txn that compares the version of each key that was read. After a conflict, the [Executor] reserves the
+// share one. The commit is a txnop.Txn that compares the version of each key that was read. After a conflict, the [Executor] reserves the
 // keys at their leaders, and runs the jobs again. If records keep expiring before the commit, it runs them for a due time (expiry.go).
 //
 // A Tx has the entries of its keys, and leaves each other subject to a part: [Memory], [WriteSet], [Messages], [Uses], [Strings],
