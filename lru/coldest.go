@@ -3,11 +3,6 @@ package lru
 // The next victim of the whole cache is the least recently used among the victims of all partitions. A tournament tree finds it, so an
 // eviction costs the logarithm of their number. A change only marks its partition as stale, and the next search ranks that again.
 
-// reviser is a [Classifier] that tells when its policies change. For any other, each search ranks all partitions.
-type reviser interface {
-	Revision() uint64
-}
-
 // ranking orders the partitions by their victims.
 type ranking struct {
 	trees [scopes]tournament // nil before the first search
@@ -69,10 +64,7 @@ func (c *Cache) beginRanking(began uint64) {
 			r.trees[among] = make(tournament, 2*len(c.partitions))
 		}
 	}
-	revision := r.revision + 1
-	if by, tells := c.classifier.(reviser); tells {
-		revision = by.Revision()
-	}
+	revision := c.classifier.Revision()
 	if revision != r.revision || began < r.began {
 		for number := range c.partitions {
 			c.markStale(number)

@@ -19,6 +19,8 @@ func (b *byNumber) policyOf(i int) Policy {
 	return Policy((i + b.revision) % 2)
 }
 
+func (*byNumber) SeparatesVolatile(int) bool { return false }
+
 func (b *byNumber) Policy(i int) Policy {
 	b.ranked++
 	return b.policyOf(i)

@@ -13,6 +13,8 @@ type byFirstByte []Policy
 
 func (b byFirstByte) Partitions() int             { return len(b) }
 func (b byFirstByte) Policy(partition int) Policy { return b[partition] }
+func (byFirstByte) Revision() uint64              { return 0 }
+func (byFirstByte) SeparatesVolatile(int) bool    { return false }
 
 func (b byFirstByte) Classify(key []byte, _ uint8, _, _ bool) (int, bool) { return int(key[0]), true }
 

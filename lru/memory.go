@@ -1,17 +1,12 @@
 package lru
 
 // Memory holds the keys and values of a cache in the place of Go's heap. The tables and lists stay on the heap.
-//
-// It may also have a method NoteAccess(item []byte). The cache calls that before it reads or changes an item's key or value.
 type Memory interface {
 	// Take returns so many bytes, with any contents.
 	Take(bytes int) []byte
 	// Give returns a result of Take. Its bytes must stay until the cache's owner has dropped all values over [Lasting] that it has read.
 	Give(b []byte)
-}
-
-// accessObserver is a [Memory] with that method.
-type accessObserver interface {
+	// NoteAccess is called before the cache reads or changes an item's key or value.
 	NoteAccess(item []byte)
 }
 
@@ -20,6 +15,6 @@ func NewIn(m Memory) *Cache {
 	c := New()
 	c.cells.pool.memory = m
 	c.cells.singles.memory = m
-	c.cells.observer, _ = m.(accessObserver)
+	c.cells.observer = m
 	return c
 }

@@ -3,11 +3,6 @@ package lru
 // A partition can list its volatile items, those with a deadline, apart from the others. The caller can then evict them first.
 // [Cache.VictimOf] still takes each pair of lists as one. See docs/decisions/0095-eviction-rules.md.
 
-// separator is a [Classifier] with such partitions.
-type separator interface {
-	SeparatesVolatile(partition int) bool
-}
-
 // VolatileVictimOf is [Cache.VictimOf] with the partition's own policy. If the partition separates its volatile items, it considers
 // only these.
 func (c *Cache) VolatileVictimOf(partition int, began uint64) (Ref, bool) {
