@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/server/internal/httpapi"
 	"github.com/ringraft/ringraft/server/internal/web"
 	"github.com/ringraft/ringraft/server/resp"
+	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport"
 )
 
@@ -25,6 +26,9 @@ type front interface {
 
 // fronts are all fronts of a node. They start and stop together.
 type fronts []front
+
+// The native port answers simple reads at once only for a Looker.
+var _ transport.Looker = (*shard.Front)(nil)
 
 // openFronts makes the fronts for which the node listens.
 func (n *Node) openFronts() error {

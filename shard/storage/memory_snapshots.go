@@ -57,6 +57,10 @@ func (s *memorySnapshots) Damaged(id string, reason error) error {
 	return fmt.Errorf("snapshot %s: %w: %w", id, ErrDamaged, reason)
 }
 
+func (*memorySnapshots) Uncache(string)   {}
+func (*memorySnapshots) Discard()         {}
+func (*memorySnapshots) RemoveDiscarded() {}
+
 // memorySink is a snapshot, which one goroutine writes until Close or Cancel.
 type memorySink struct {
 	bytes.Buffer

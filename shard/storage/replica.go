@@ -31,11 +31,15 @@ type Replica struct {
 	close               func() error // has an effect only once
 }
 
-// SnapshotStore is Raft's SnapshotStore. It can also say what to do about a damaged snapshot.
+// SnapshotStore is Raft's SnapshotStore. It also serves the check and the repair of snapshots.
 type SnapshotStore interface {
 	raft.SnapshotStore
 	// Damaged returns the error for a snapshot that cannot be restored. It names the file.
 	Damaged(id string, reason error) error
+	// scrub.go documents these. They do nothing without a disk.
+	Uncache(id string)
+	Discard()
+	RemoveDiscarded()
 }
 
 // newReplica puts the stores behind their gates. The function close frees what the

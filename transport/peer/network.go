@@ -149,7 +149,7 @@ func (n *Network) SetSelf(self Identity) error {
 // check sees every message and answer from another node before Raft does, and may change it.
 // If it returns an error, Raft does not get the message. Several goroutines call check, and other
 // replicas' messages wait for it. nil accepts all messages.
-func (n *Network) Transport(id raft.ServerID, check func(from string, message any) error) raft.Transport {
+func (n *Network) Transport(id raft.ServerID, check func(from string, message any) error) Transport {
 	if check == nil {
 		check = func(string, any) error { return nil }
 	}

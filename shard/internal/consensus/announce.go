@@ -129,10 +129,6 @@ func (n *announcer) listenerLocked(id raft.ServerID) *listener {
 	return n.followers[id]
 }
 
-// unreadReporter is a transport that tells a leader with each stored append whether nobody reads the follower. It uses the answer's
-// NoRetryBackoff, which Raft heeds only in a refusal.
-type unreadReporter interface{ ReportUnread(unread func() bool) }
-
 // noteStored takes a follower's answer to an append that it has stored.
 func (n *announcer) noteStored(id raft.ServerID, answer *raft.AppendEntriesResponse) {
 	n.mu.Lock()

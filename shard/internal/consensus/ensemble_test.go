@@ -312,15 +312,14 @@ type wrappedNetwork struct {
 	wrap func(raft.Transport) raft.Transport
 }
 
-func (p wrappedNetwork) Transport(id raft.ServerID, check func(string, any) error) raft.Transport {
+func (p wrappedNetwork) Transport(id raft.ServerID, check func(string, any) error) Transport {
 	t := p.Network.Transport(id, check)
 	if p.wrap == nil {
 		return t
 	}
+	type otherMethods struct{ Transport }
 	return struct {
 		raft.Transport
-		raft.WithPreVote
-		raft.WithClose
-		resigner
-	}{p.wrap(t), t.(raft.WithPreVote), t.(raft.WithClose), t.(resigner)}
+		otherMethods
+	}{p.wrap(t), otherMethods{t}}
 }

@@ -255,9 +255,8 @@ func (f *fetcher) checkNewest(id string) error {
 	if err != nil || len(metas) > 0 && metas[0].ID == id {
 		return err
 	}
-	files, onDisk := f.store.Snapshots.(scrubbedFiles)
-	if onDisk && len(metas) > 0 && !isNamedAfterItsEntry(metas[0]) {
-		files.Discard()
+	if len(metas) > 0 && !isNamedAfterItsEntry(metas[0]) {
+		f.store.Snapshots.Discard()
 	}
 	return errors.New("the store has a later one")
 }

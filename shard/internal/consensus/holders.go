@@ -298,9 +298,7 @@ func (h *holders) close() {
 // followers could apply an entry that this replica loses in a crash, or show it before a holder has
 // it.
 type releasedTransport struct {
-	raft.Transport
-	raft.WithPreVote
-	raft.WithClose
+	Transport
 	logs    *aheadLogs
 	holders *holders
 	moves   *moves // nil if the state is small
@@ -309,9 +307,8 @@ type releasedTransport struct {
 	commitLimit func() uint64
 }
 
-// newReleasedTransport wraps a transport. It must have all methods that Raft's own transports have.
-func newReleasedTransport(ctx context.Context, t raft.Transport, logs *aheadLogs, h *holders, m *moves, commitLimit func() uint64) releasedTransport {
-	return releasedTransport{t, t.(raft.WithPreVote), t.(raft.WithClose), logs, h, m, ctx, commitLimit}
+func newReleasedTransport(ctx context.Context, t Transport, logs *aheadLogs, h *holders, m *moves, commitLimit func() uint64) releasedTransport {
+	return releasedTransport{t, logs, h, m, ctx, commitLimit}
 }
 
 // AppendEntries sends a request of Raft.

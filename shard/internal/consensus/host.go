@@ -89,12 +89,24 @@ type HostConfig struct {
 	Report func(ctx context.Context, node string, report []byte) error
 }
 
+// Transport carries the messages of one replica. It is an alias, so that a network can return it without importing this package.
+type Transport = interface {
+	raft.Transport
+	raft.WithPreVote
+	raft.WithClose
+	// StepDown makes the replica a follower.
+	StepDown(term uint64) error
+	// ReportUnread tells a leader with each stored append whether nobody reads the follower. It uses the answer's NoRetryBackoff, which
+	// Raft heeds only in a refusal.
+	ReportUnread(unread func() bool)
+}
+
 // Network carries the messages of replicas. The ids in its methods are those of replicas on this
 // node.
 type Network interface {
 	// Transport returns the transport for one replica's Raft. Messages for which check returns an
 	// error do not reach Raft.
-	Transport(id raft.ServerID, check func(from string, message any) error) raft.Transport
+	Transport(id raft.ServerID, check func(from string, message any) error) Transport
 	// StartElection makes a replica a candidate at once. It must be a follower on this node.
 	StartElection(id raft.ServerID) error
 	// AwaitHandled waits until a replica has handled all messages that have arrived for it, or

@@ -26,7 +26,7 @@ type instance struct {
 
 	raft       *raft.Raft // set only after Raft has restored its snapshot, and started its main loop
 	config     liveConfig // of raft
-	transport  raft.Transport
+	transport  Transport
 	store      *storage.Replica
 	votes      *voteStore // wraps the stable store of store
 	logs       *aheadLogs // wraps the log of store

@@ -154,7 +154,7 @@ func TestDamageHurriesASnapshotThatWaitsForItsTurn(t *testing.T) {
 		g.write(leader, largeEntry)
 		followers[0].host.turn.claims.Add(1)
 		leader.compactor.snapshot(inTurn)
-		leader.store.Snapshots.(scrubbedFiles).Discard()
+		leader.store.Snapshots.Discard()
 		leader.scrubber.scrub(time.Hour)
 		found := leader.Status().SnapshotDamaged
 		time.Sleep(time.Second)

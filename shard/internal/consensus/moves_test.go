@@ -13,11 +13,7 @@ import (
 )
 
 // devouring is a transport whose receivers take snapshots as fast as they come.
-type devouring struct {
-	raft.Transport
-	raft.WithPreVote
-	raft.WithClose
-}
+type devouring struct{ Transport }
 
 func (devouring) InstallSnapshot(_ raft.ServerID, _ raft.ServerAddress, _ *raft.InstallSnapshotRequest, answer *raft.InstallSnapshotResponse, state io.Reader) error {
 	_, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{state}, make([]byte, 64<<10))

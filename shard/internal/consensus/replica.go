@@ -173,10 +173,10 @@ func (r *Replica) start(c Config) error {
 		r.buildParts(c, opened)
 		err = r.startRaft(conf)
 	}
-	if closer, ok := r.transport.(raft.WithClose); ok && err != nil { // the node may run on, and nobody would answer
-		return errors.Join(err, closer.Close())
+	if err != nil { // the node may run on, and nobody would answer
+		return errors.Join(err, r.transport.Close())
 	}
-	return err
+	return nil
 }
 
 // connect builds what admit needs, and then the transport. Messages can arrive from then on.
@@ -195,8 +195,8 @@ func (r *Replica) connect(c Config, history witness.History) {
 	r.votes = &voteStore{store: r.store, self: r.id, state: r.admission.state, entered: func() { r.timeouts.enterTerm() }}
 	r.transport = r.host.network.Transport(r.id, r.admit)
 	r.timeouts = newTimeouts(&r.instance)
-	if reporter, ok := r.transport.(unreadReporter); ok && c.Unread != nil {
-		reporter.ReportUnread(c.Unread)
+	if c.Unread != nil {
+		r.transport.ReportUnread(c.Unread)
 	}
 }
 

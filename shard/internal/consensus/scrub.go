@@ -42,13 +42,6 @@ type scrubber struct {
 	rewritten bool // since the damage was found
 }
 
-// scrubbedFiles is a store of snapshots on a disk.
-type scrubbedFiles interface {
-	Uncache(id string)
-	Discard()
-	RemoveDiscarded()
-}
-
 var errSnapshotChanged = errors.New("its metadata has changed or is missing")
 
 func (h *Host) scrub() {
@@ -118,9 +111,7 @@ func isNamedAfterItsEntry(meta *raft.SnapshotMeta) bool {
 }
 
 func (s *scrubber) readSnapshot(ctx context.Context, id string) error {
-	if files, onDisk := s.store.Snapshots.(scrubbedFiles); onDisk {
-		files.Uncache(id) // so that the disk is read
-	}
+	s.store.Snapshots.Uncache(id) // so that the disk is read
 	meta, state, err := s.store.Snapshots.Open(id)
 	if err != nil {
 		return err
@@ -156,18 +147,15 @@ func (s *scrubber) rewriteSnapshot(ctx context.Context, damage error) {
 	if s.machine.Wait(ctx, applied+1) != nil {
 		return
 	}
-	files, onDisk := s.store.Snapshots.(scrubbedFiles)
-	if onDisk && s.rewritten && !s.compactor.failed.Load() {
-		files.Discard() // its metadata claims a later index, so Raft has deleted the new one instead
+	if s.rewritten && !s.compactor.failed.Load() {
+		s.store.Snapshots.Discard() // its metadata claims a later index, so Raft has deleted the new one instead
 	}
 	s.rewritten = true
 	s.compactor.snapshot(atOnce)
 }
 
 func (s *scrubber) noteRepaired() {
-	if files, onDisk := s.store.Snapshots.(scrubbedFiles); onDisk {
-		files.RemoveDiscarded()
-	}
+	s.store.Snapshots.RemoveDiscarded()
 	s.rewritten = false
 	s.damaged.Store(false)
 	s.log.Info("the snapshot is sound again")

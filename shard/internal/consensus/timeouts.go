@@ -32,13 +32,9 @@ const (
 
 var errPaused = errors.New("this node has stood still, and waits for its leader")
 
-// resigner is a transport that can make its replica a follower.
-type resigner interface{ StepDown(term uint64) error }
-
 // timeouts are those of one replica. Any goroutine may use them.
 type timeouts struct {
 	*instance
-	resigner resigner // with nil, Raft's own check of the majority stays on
 
 	mu       sync.Mutex
 	started  bool          // Raft runs
@@ -51,9 +47,7 @@ type timeouts struct {
 }
 
 func newTimeouts(in *instance) *timeouts {
-	t := &timeouts{instance: in, answers: map[raft.ServerID]time.Time{}}
-	t.resigner, _ = in.transport.(resigner)
-	return t
+	return &timeouts{instance: in, answers: map[raft.ServerID]time.Time{}}
 }
 
 // start is called once Raft runs.
@@ -62,9 +56,7 @@ func (t *timeouts) start() {
 	defer t.mu.Unlock()
 	t.started = true
 	t.raft.RegisterObserver(raft.NewObserver(nil, false, t.observe))
-	if t.resigner != nil {
-		t.config.change(func(c *raft.Config) { c.LeaderLeaseTimeout = never })
-	}
+	t.config.change(func(c *raft.Config) { c.LeaderLeaseTimeout = never }) // check takes its place
 }
 
 // observe gets events from Raft. A new leader must have its timeouts before it plans its first heartbeats.
@@ -102,10 +94,10 @@ func (t *timeouts) check() {
 	defer t.mu.Unlock()
 	t.adjustLocked()
 	term, leads := t.leads()
-	if !leads || t.resigner == nil || t.hearsMajorityLocked() {
+	if !leads || t.hearsMajorityLocked() {
 		return
 	}
-	if err := t.resigner.StepDown(term); err != nil {
+	if err := t.transport.StepDown(term); err != nil {
 		t.log.Debug("the leader hears no majority, but cannot step down yet", "err", err)
 	}
 }
