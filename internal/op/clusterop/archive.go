@@ -59,8 +59,6 @@ type ArchiveStatus struct {
 	Failures int64  `codec:"failures,omitempty"` // since Started
 	Gaps     int64  `codec:"gaps,omitempty"`     // how often a group's log could not be continued, since Started
 
-	// The other fields are zero up to release 1.2.
-
 	// LastGap is when the newest gap ended that the node knows of.
 	LastGap int64 `codec:"last_gap,omitempty"`
 	// Unshared says that the node does not find the archive at its location into which the leader of the meta group writes.
@@ -71,6 +69,6 @@ type ArchiveStatus struct {
 	Leads      int   `codec:"leads,omitempty"`
 	OldestBase int64 `codec:"oldest_base,omitempty"`
 
-	// Lag is how many ms of writes the archive may lack, while this node uploads the log of the only group. It is 0 up to release 1.4.
+	// Lag is how many ms of writes the archive may lack, while this node uploads the log of the only group.
 	Lag int64 `codec:"lag,omitempty"`
 }

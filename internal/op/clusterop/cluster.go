@@ -291,7 +291,7 @@ func (o SetUser) Check(op.Limits) *op.Error {
 	return nil
 }
 
-// userDocument is an account in a request. Releases up to 1.3 ignore the other fields.
+// userDocument is an account in a request.
 type userDocument struct {
 	access.Account
 	Verifiers [][]byte `codec:"verifiers,omitempty"` // one for each secret. An encoded account never has them, so they reach no disk

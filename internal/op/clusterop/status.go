@@ -13,7 +13,7 @@ type NodeStatus struct {
 	Redis    string          `codec:"redis"` // host:port for Redis clients, "" if it serves none
 	Time     int64           `codec:"time"`  // by the node's system clock, in ms since the Unix epoch
 	Replicas []ReplicaStatus `codec:"replicas"`
-	Version  string          `codec:"version"`          // of the program; "" in versions without feature levels
+	Version  string          `codec:"version"`          // of the program
 	Features uint64          `codec:"features"`         // the newest feature level that the node knows; 0 is FirstFeatures
 	Silent   []Silence       `codec:"silent,omitempty"` // from the leader of the meta group
 	// Requests are those of clients that the node has answered, by their duration: at most 1, 2, 4 … µs.
@@ -21,7 +21,7 @@ type NodeStatus struct {
 	Memory   int64   `codec:"memory,omitempty"` // bytes that it has for records; 0 if that is not known
 
 	// Answered is the exact number of Requests, of which only some are measured. Durations divides them into four classes for each
-	// power of two. Release 1.0.0 reports neither.
+	// power of two.
 	Answered  int64   `codec:"answered,omitempty"`
 	Durations []int64 `codec:"durations,omitempty"`
 
@@ -38,7 +38,7 @@ type NodeStatus struct {
 	Standalone bool   `codec:"standalone,omitempty"` // as the master, it leads all groups that it holds
 	// CountsDatabases is always true. Without it, a node of release 1.5 scans all keys of a database to answer DBSIZE.
 	CountsDatabases bool `codec:"counts_databases,omitempty"`
-	// DiskWrite is how long its recent writes to disk took, in µs. It is 0 if there were none, and up to release 1.1.0.
+	// DiskWrite is how long its recent writes to disk took, in µs. It is 0 if there were none.
 	DiskWrite int64 `codec:"disk_write,omitempty"`
 	// Archive is nil if the node has none.
 	Archive *ArchiveStatus `codec:"archive,omitempty"`
@@ -56,9 +56,9 @@ type NodeStatus struct {
 	OrderedCommands int64 `codec:"ordered_commands,omitempty"`
 	// LostWrites says that it keeps committed entries which their group has lost.
 	LostWrites bool `codec:"lost_writes,omitempty"`
-	// Clock is zero up to release 1.2.
+	// Clock compares its system clock with the cluster's.
 	Clock ClockStatus `codec:"clock,omitempty"`
-	// ProcessMemory is how many bytes its whole process may use. It is 0 if that is not known, and up to release 1.2.
+	// ProcessMemory is how many bytes its whole process may use. It is 0 if that is not known.
 	ProcessMemory int64 `codec:"process_memory,omitempty"`
 	// Witness says that it runs with --witness, and holds no records in memory.
 	Witness bool `codec:"witness,omitempty"`
@@ -174,7 +174,7 @@ type ReplicaStatus struct {
 	Changes uint64 `codec:"changes,omitempty"`
 	// Migrating says that the group has the progress of an unfinished import or move from Redis.
 	Migrating bool `codec:"migrating,omitempty"`
-	// Rules is nil in release 1.0.0. See [RuleStatuses].
+	// Rules may be nil. See [RuleStatuses].
 	Rules *RuleReport `codec:"rules,omitempty"`
 
 	MemoryUsed int64 `codec:"memory_used"` // bytes that the records take in memory
