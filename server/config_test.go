@@ -38,6 +38,7 @@ func TestConfigErrorsNameTheField(t *testing.T) {
 		"AdvertisePeer":   {AdvertisePeer: "0.0.0.0:1"},
 		"AdvertiseRedis":  {AdvertiseRedis: "host:1"},
 		"RedisMaxWait":    {RedisMaxWait: -1},
+		"TCPKeepAlive":    {TCPKeepAlive: 60},
 		"RedisOrder":      {RedisOrder: "group"},
 		"RedisRead":       {RedisRead: "newest"},
 		"HTTPOrigins":     {HTTPOrigins: []string{"app.example"}},

@@ -46,10 +46,9 @@ func (n *Node) openFronts() error {
 			return native, err
 		}},
 		{"Redis", func(l net.Listener) (front, error) {
-			node, settings := n.redisParts()
 			redis, err := resp.NewServer(resp.ServerConfig{
-				Listener: l, Cluster: n.caller, Node: node, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Version: Version(), Read: n.cfg.RedisRead,
-				Settings: settings, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
+				Listener: l, Cluster: n.caller, Node: n.redisNode(), Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Version: Version(), Read: n.cfg.RedisRead,
+				Settings: n.nodeSettings(), KeepAlive: n.keepAlive, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
 				Observer: n.observer(), Stopper: stopper{n}, RedisServer: n.plannedFront(), Polled: func() { n.polled.Store(true) },
 				ClusterListeners: n.clusterListeners,
 			})

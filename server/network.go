@@ -22,7 +22,11 @@ func (n *Node) listen(forPeers bool) error {
 		if *a.address == "" || closed[a.field] {
 			continue
 		}
-		l, err := net.Listen("tcp", *a.address)
+		listen := n.keepAlive.Listen
+		if a.field == "Peer" { // nodes ping each other
+			listen = net.Listen
+		}
+		l, err := listen("tcp", *a.address)
 		if err != nil {
 			return &ConfigError{Field: a.field, Value: *a.address, Problem: err}
 		}

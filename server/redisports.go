@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"net"
 	"slices"
 
@@ -90,9 +89,8 @@ func (n *Node) listenRedis() error {
 	if err != nil {
 		return err
 	}
-	tcp := net.ListenConfig{KeepAlive: -1} // the Redis front sets its own
 	for _, port := range c.redisPorts() {
-		l, err := tcp.Listen(context.Background(), port.network(), *port.address)
+		l, err := n.keepAlive.Listen(port.network(), *port.address)
 		if err != nil {
 			return &ConfigError{Field: port.field, Value: *port.address, Problem: err}
 		}

@@ -23,7 +23,7 @@ type savedSettings struct {
 type settingsDocument struct {
 	Flags *clusterFlags    `json:"flags,omitempty"` // of the last start; nil in a new directory, and in one of release 1.1.0
 	Redis map[string]int64 `json:"redis,omitempty"` // what CONFIG SET has changed on this node
-	// Directives are the node's own settings in the last redis.conf. It is nil if no start has recorded them.
+	// Directives are the node's own settings in the last redis.conf and flags. It is nil if no start has recorded them.
 	Directives map[string]int64 `json:"directives,omitzero"`
 	// Archive has the flags of the last start. Its location changes only when the cluster has taken that. It is nil up to release 1.2.
 	Archive *archiveFlags `json:"archive,omitempty"`
@@ -74,7 +74,7 @@ func (s *savedSettings) noteDirectives(given map[string]int64) error {
 	})
 }
 
-// Load implements resp.SettingStore.
+// Load returns what CONFIG SET has saved.
 func (s *savedSettings) Load(name string) (value int64, saved bool) {
 	value, saved = s.last().Redis[name]
 	return value, saved

@@ -107,27 +107,10 @@ type isolatedNode struct{ *shard.Front }
 func (isolatedNode) Others() []string                            { return nil }
 func (isolatedNode) OnTold(func(string, []byte) ([]byte, error)) {}
 
-// plannedSettings has the values of a plan for the settings that CONFIG SET has not changed.
-type plannedSettings struct {
-	resp.SettingStore
-	planned map[string]int64
-}
-
-func (s plannedSettings) Load(name string) (int64, bool) {
-	if value, saved := s.SettingStore.Load(name); saved {
-		return value, true
-	}
-	value, planned := s.planned[name]
-	return value, planned
-}
-
-// redisParts returns the node and its settings as the public Redis front sees them.
-func (n *Node) redisParts() (resp.Node, resp.SettingStore) {
+// redisNode returns the node as the public Redis front sees it.
+func (n *Node) redisNode() resp.Node {
 	if n.gate == nil {
-		return restoringNode{n.shard.Front()}, n.settings
+		return restoringNode{n.shard.Front()}
 	}
-	if err := n.settings.noteDirectives(n.cfg.plan.NodeSettings); err != nil { // the node must be able to start on a full disk
-		n.log.Warn("edited directives do not replace the values of CONFIG SET", "err", err)
-	}
-	return &gatedNode{n.shard.Front(), n.gate}, plannedSettings{n.settings, n.cfg.plan.NodeSettings}
+	return &gatedNode{n.shard.Front(), n.gate}
 }

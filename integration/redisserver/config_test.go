@@ -19,10 +19,10 @@ import (
 func TestTwoInstancesHaveTheirOwnSettings(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.write("input", "maxmemory 64MB\nmaxmemory-policy allkeys-lfu\ntimeout 300\nnotify-keyspace-events Ex\nslowlog-max-len 7\nmaxclients 50\n")
+	s.write("input", "maxmemory 64MB\nmaxmemory-policy allkeys-lfu\ntimeout 300\ntcp-keepalive 45\nnotify-keyspace-events Ex\nslowlog-max-len 7\nmaxclients 50\n")
 	p := s.start("- --save 60 1 --hz 20").ready().prints(`directives=hz`)
 	s.expect("CONFIG GET maxmemory* => [maxmemory 67108864 maxmemory-policy allkeys-lfu]", "CONFIG GET timeout => 300",
-		"CONFIG GET notify* => xE", "CONFIG GET slowlog-max-len => 7", "CONFIG GET maxclients => 50]")
+		"CONFIG GET notify* => xE", "CONFIG GET slowlog-max-len => 7", "CONFIG GET tcp-keepalive => 45", "CONFIG GET maxclients => 50]")
 	other := newSite(t)
 	other.exec(s.bin+"/ringraft", "redis-server", "--port", other.port).ready().expect("CONFIG GET maxmemory-policy => noeviction")
 	p.stop(os.Kill)

@@ -63,6 +63,7 @@ func appliedRows() []row {
 		apply("min-replicas-to-write min-slaves-to-write", "it counts the other nodes that this one reaches. A single node then takes no writes, as a Redis without replicas",
 			field(between(0, math.MaxInt32), func(c *Config) *int { return &c.MinReplicas })),
 		apply("timeout", "", nodeSetting("timeout", between(0, math.MaxInt32))),
+		apply("tcp-keepalive", "it [applies to all client ports](settings.md#idle-connections), and its default is 60", nodeSetting("tcp-keepalive", between(0, math.MaxInt32))),
 		apply("slowlog-log-slower-than commandlog-execution-slower-than", "", nodeSetting("slowlog-log-slower-than", between(-1, math.MaxInt))),
 		apply("slowlog-max-len commandlog-slow-execution-max-len", "a length over the node's limit is lowered", nodeSetting("slowlog-max-len", slowLogLength)),
 
@@ -127,7 +128,7 @@ func needlessRows() []row {
 			`client-output-buffer-limit client-query-buffer-limit maxmemory-clients proto-max-bulk-len tracking-table-max-keys lua-time-limit
 			busy-reply-threshold max-new-*`),
 		skip("Go manages threads and connections",
-			`io-threads io-threads-* events-per-io-thread hz dynamic-hz lookahead prefetch-batch-max-size tcp-backlog tcp-keepalive mptcp rdma-*
+			`io-threads io-threads-* events-per-io-thread hz dynamic-hz lookahead prefetch-batch-max-size tcp-backlog mptcp rdma-*
 			tls-session-* tls-prefer-server-ciphers tls-dh-params-file`),
 		skip("the service manager sets up the process",
 			`oom-score-adj oom-score-adj-values disable-thp server-cpulist server_cpulist bio-cpulist bio_cpulist bgsave-cpulist bgsave_cpulist

@@ -76,7 +76,6 @@ func newConn(p *port, accepted net.Conn) *conn {
 	s := p.server
 	id := s.lastID.Add(1)
 	s.stats.Accepted.Add(1)
-	keepAlive(accepted)
 	c := &conn{server: s, port: p, socket: stream.NewSocket(accepted), samples: s.cfg.Requests.Samples()}
 	c.origin = origin.NewConn(c.socket)
 	c.ctx, c.stop = context.WithCancel(origin.With(s.ctx, c.originOfWrites()))
@@ -125,17 +124,6 @@ func (c *conn) originOfWrites() origin.Origin {
 		return origin.SentinelClient{Conn: c.origin, Roles: roles}
 	}
 	return c.origin
-}
-
-// keepAlive ends the connection after three checks without an answer.
-func keepAlive(c net.Conn) {
-	if secured, ok := c.(*stream.Secured); ok {
-		c = secured.Conn
-	}
-	if tcp, ok := c.(*net.TCPConn); ok {
-		// If it fails, the connection has ended, and the reader will notice.
-		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: admin.KeepAliveIdle, Interval: admin.KeepAliveIdle / 3, Count: 3})
-	}
 }
 
 // Run serves the connection until it ends, and closes it.

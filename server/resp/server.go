@@ -85,6 +85,8 @@ type ServerConfig struct {
 	Users *access.Directory
 	// Settings keeps what CONFIG SET changes on this node alone. With nil, that is lost when the server stops.
 	Settings SettingStore
+	// KeepAlive has made the listeners, and CONFIG SET changes it. With nil, that has no effect.
+	KeepAlive *stream.KeepAlive
 	// Stopper begins to stop the node, for SHUTDOWN. It must not block. With nil, SHUTDOWN fails.
 	Stopper interface{ Stop() }
 
@@ -119,6 +121,7 @@ func (cfg ServerConfig) withDefaults() (ServerConfig, error) {
 	if cfg.Places == nil {
 		cfg.Places = stream.NewPlaces(4096, cfg.Logger)
 	}
+	cfg.KeepAlive = cmp.Or(cfg.KeepAlive, stream.NewKeepAlive())
 	if cfg.Observer == nil {
 		cfg.Observer = soleMaster(cfg.Node.ID())
 	}
@@ -284,7 +287,7 @@ func (s *Server) connectAdmin() {
 	cfg := &s.cfg
 	s.admin = admin.NewServer(admin.Config{
 		Node: cfg.Node, Cluster: cfg.Cluster, Version: cfg.Version, Standalone: cfg.Standalone,
-		Users: cfg.Users, Requests: cfg.Requests, Places: cfg.Places, Settings: cfg.Settings,
+		Users: cfg.Users, Requests: cfg.Requests, Places: cfg.Places, Settings: cfg.Settings, KeepAlive: cfg.KeepAlive,
 		Catalog: s.catalog, Stats: &s.stats, Broker: s.hub, Tracked: s.tracked, CountKeys: s.handlers.RecentCounts,
 		Clients: s.adminClients, Connections: s.Clients, Census: &s.census, Memory: cfg.Memory,
 		StatusOf: s.statusOf, Replication: s.roles.info,

@@ -81,6 +81,16 @@ init:
 	}
 }
 
+func TestKeepAliveHasTheSecondsOfRedis(t *testing.T) {
+	t.Parallel()
+	for seconds, want := range map[string]time.Duration{"30": 30 * time.Second, "0": -1} {
+		cfg, err := parseServer(t, map[string]string{"RINGRAFT_TCP_KEEPALIVE": seconds})
+		if err != nil || cfg.TCPKeepAlive != want {
+			t.Errorf("%s: got %v, %v; want %v", seconds, cfg.TCPKeepAlive, err, want)
+		}
+	}
+}
+
 func TestAWitnessIsChosenByFlagEnvironmentOrFile(t *testing.T) {
 	t.Parallel()
 	const member = "--id n1 --data d --native :1 --peer :2"
@@ -256,6 +266,8 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 		{good + " --log tape", "--log"},
 		{good + " --replicas 8", "--replicas"},
 		{good + " --min-free 0", "--min-free"},
+		{good + " --tcp-keepalive -1", "--tcp-keepalive"},
+		{good + " --tcp-keepalive 9999999999999", "--tcp-keepalive"},
 		{good + " --resp-max-wait 0", "--resp-max-wait"},
 		{good + " --resp-max-wait -1s", "--resp-max-wait"},
 		{good + " --resp-order group", "--resp-order"},

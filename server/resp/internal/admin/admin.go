@@ -34,9 +34,6 @@ import (
 	"github.com/ringraft/ringraft/transport/certs"
 )
 
-// KeepAliveIdle is how long a client may be silent before the system checks the connection, like Redis's tcp-keepalive.
-const KeepAliveIdle = 300 * time.Second
-
 // Node is what these commands need from their node. shard.Node documents the methods.
 type Node interface {
 	// ID is the node's name.
@@ -52,6 +49,7 @@ type Config struct {
 	Cluster    *caller.Caller
 	Version    string
 	Standalone bool
+	KeepAlive  *stream.KeepAlive
 
 	Users    *access.Directory
 	Requests *reqlog.Log

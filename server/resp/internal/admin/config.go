@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/ringraft/ringraft/internal/net/reqlog"
+	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/redis/glob"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/placement"
@@ -43,7 +44,6 @@ func (c *Client) settings() map[string]string {
 		"appendonly": "yes", "appendfsync": "always", "save": "",
 		"cluster-enabled": c.Mode().inConfig, "requirepass": "",
 		"proto-max-bulk-len": strconv.Itoa(wire.MaxArg),
-		"tcp-keepalive":      strconv.Itoa(int(KeepAliveIdle.Seconds())),
 	})
 	if s.Dump != nil {
 		maps.Copy(all, s.Dump.Settings())
@@ -129,6 +129,7 @@ func (s *Server) ownSettings() map[string]ownSetting {
 	return map[string]ownSetting{
 		maxClients:                {int64(s.Places.Limit()), 1, math.MaxInt32, func(n int64) { s.Places.SetLimit(int(n)) }},
 		"timeout":                 {s.idleSeconds.Load(), 0, math.MaxInt32, s.SetIdleTimeout},
+		stream.KeepAliveSetting:   {s.KeepAlive.Seconds(), 0, stream.MaxKeepAliveSeconds, s.KeepAlive.SetSeconds},
 		"slowlog-log-slower-than": {s.Requests.Threshold(), -1, math.MaxInt64, s.Requests.SetThreshold},
 		"slowlog-max-len":         {s.Requests.Most(), 0, reqlog.Most, s.Requests.SetMost},
 	}
