@@ -30,7 +30,7 @@ type Client struct {
 	gate   caller.ReadGate     // see direct.Client.Counted; nil is none
 }
 
-// New asks the endpoints for the cluster map, one after another, and returns a client of that
+// New asks the endpoints for the cluster map, in their order, and returns a client of that
 // cluster. If no endpoint answers, the error says why for each of them, and matches ErrUnavailable.
 // If the configuration is wrong, or the session token belongs to another cluster, the error matches
 // ErrRefused.

@@ -90,6 +90,10 @@
 // A node that does not answer a greeting within [Config].DialTimeout counts as down. Later
 // calls go to other nodes.
 //
+// If the client does not reach a leader that the other nodes reach, one of them relays its
+// calls. Writes are still applied once. The client keeps trying the direct path in the
+// background, and returns to it by itself.
+//
 // # Collections
 //
 // A key can have a hash, list, set, sorted set or stream instead of a value. [Client.HashAt] and the like return the

@@ -308,10 +308,14 @@ func (c *Conn) fail(reason error) {
 	}
 	c.err = reason
 	queue, sent := c.queue, c.sent
+	awaitsAnswers := len(sent) > c.waits
 	c.queue, c.sent = nil, nil
 	c.unlock()
 
 	c.patrol.Stop()
+	if awaitsAnswers {
+		discardUnsent(c.conn.Conn)
+	}
 	// Its error would add nothing to the reason.
 	_ = c.conn.Close()
 	c.writer.Signal()
@@ -327,6 +331,17 @@ func (c *Conn) fail(reason error) {
 		if cl != nil {
 			cl.complete(op.Result{}, lost(cl.code, reason))
 		}
+	}
+}
+
+// discardUnsent makes the close of a socket drop the bytes that have not arrived. Otherwise the kernel sends them when a broken path works
+// again, perhaps minutes later. By then the cluster has forgotten that their transaction was aborted.
+func discardUnsent(conn net.Conn) {
+	if secured, ok := conn.(*stream.Secured); ok {
+		conn = secured.Conn
+	}
+	if socket, ok := conn.(interface{ SetLinger(seconds int) error }); ok {
+		_ = socket.SetLinger(0) // it fails only if the socket has ended
 	}
 }
 

@@ -95,6 +95,7 @@ type directRead struct {
 	epoch, bound uint64
 	level        op.Level
 	noTouch      bool
+	relay        bool
 	waited       bool  // for the memory of its answer
 	lacks        int32 // bytes that Reserve has refused, so the result is an error
 }
@@ -163,5 +164,5 @@ func (c *serverConn) repeatRead(a *answer, size int) {
 	a.size += size
 	c.hold(size)
 	c.mu.Unlock()
-	c.cfg.Handler.Serve(op.Request{Epoch: a.read.epoch, Level: a.read.level, Bound: a.read.bound, NoTouch: a.read.noTouch, Op: a.op}, a)
+	c.cfg.Handler.Serve(op.Request{Epoch: a.read.epoch, Level: a.read.level, Bound: a.read.bound, NoTouch: a.read.noTouch, Relay: a.read.relay, Op: a.op}, a)
 }

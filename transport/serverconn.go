@@ -217,7 +217,7 @@ func (c *serverConn) serve(f frame) {
 	a.size += working
 	if _, data := req.Op.(op.Routed); data {
 		a.op = req.Op
-		a.read = directRead{epoch: req.Epoch, level: req.Level, bound: req.Bound, noTouch: req.NoTouch}
+		a.read = directRead{epoch: req.Epoch, level: req.Level, bound: req.Bound, noTouch: req.NoTouch, relay: req.Relay}
 		c.sample(req.Op)
 		if get, ok := req.Op.(op.Get); ok { // other answers may have a Detail
 			a.spreads = c.cfg.Requests.Spreads(get.Key)

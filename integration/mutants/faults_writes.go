@@ -90,7 +90,7 @@ var writeFaults = []fault{
 	{
 		name: "executetwice", what: "A repeat is executed, though its first answer is kept.",
 		edits: []edit{{`x.Answer(c.Sequence); answer != nil {`, `x.Answer(c.Sequence); answer != nil && false {`}},
-		nets:  []net{order, {"TestEveryCallCountsOnce"}},
+		nets:  []net{order, {"TestEveryCallCountsOnce"}, {"TestSimAdditionsCountOnceOnABrokenPath"}},
 	},
 	{
 		name: "forgetsessions", what: "A restored snapshot has no sessions.",

@@ -48,6 +48,9 @@ type Request struct {
 	Bound uint64 // of a read: a log index at level Session, ms at level Bounded, else 0
 	// NoTouch says that a read is no use of its keys, so they keep their place in the order of eviction.
 	NoTouch bool
+	// Relay asks the node to pass the request to the group's leader, which the client does not reach. Only a node whose greeting says so
+	// understands it, and no node sends it to another one.
+	Relay bool
 
 	Session      uint64 // see Command; 0 for reads
 	Sequence     uint64
@@ -55,7 +58,7 @@ type Request struct {
 	Op           Op
 	// By is the name of the user who asks, as the node knows it. It is not sent.
 	By string
-	// Owner is whose sessions the request may use, or 0 for all. It is not sent.
+	// Owner is whose sessions the request may use, or 0 for all. A node that relays the request sends it separately.
 	Owner uint64
 	// Untrusted is set for a txnop.Fenced operation with Since, from a user who may not take the lock. It is not sent.
 	Untrusted bool
@@ -65,8 +68,11 @@ type Request struct {
 	Raw []byte
 }
 
-// noTouchBit is Request.NoTouch in the encoded level.
-const noTouchBit = 64
+// These bits of the encoded level are Request.NoTouch and Request.Relay.
+const (
+	noTouchBit = 64
+	relayBit   = 128
+)
 
 // Command returns the request's command.
 func (req *Request) Command() Command {
@@ -81,6 +87,9 @@ func (req *Request) AppendTo(b []byte) []byte {
 	level := uint64(req.Level)
 	if req.NoTouch {
 		level |= noTouchBit
+	}
+	if req.Relay {
+		level |= relayBit
 	}
 	b = AppendUint(b, level)
 	b = AppendUint(b, req.Bound)
@@ -99,7 +108,8 @@ func (d *Decoders) Request(b []byte) (Request, error) {
 	req.Epoch = r.Uint("epoch")
 	level := r.Uint("level")
 	req.NoTouch = level&noTouchBit != 0
-	level &^= noTouchBit
+	req.Relay = level&relayBit != 0
+	level &^= noTouchBit | relayBit
 	if level > uint64(Fallback) {
 		r.Fail("level: %d is no read level", level)
 	}

@@ -101,7 +101,7 @@ type connections struct {
 	pools map[string]*pool // by node id; kept until close, also for nodes that have left
 }
 
-// Dial asks the endpoints for the cluster map, one after another. It returns a caller of that
+// Dial asks the endpoints for the cluster map, in their order. It returns a caller of that
 // cluster. If no endpoint answers, the error gives the reason for each.
 func Dial(ctx context.Context, cfg Config) (*Caller, error) {
 	c := newCaller(cfg)

@@ -34,10 +34,15 @@ const byteTime = 100 * time.Nanosecond
 func (a *call) noAnswer(broken error) error {
 	a.silent++
 	a.walk.avoid(a.node, a.caller.cfg.AttemptTimeout)
+	return errSilent(a.node.name(), broken)
+}
+
+// errSilent returns the error of an attempt at a node that does not answer. broken is that of the connection, or nil if nothing was sent.
+func errSilent(node string, broken error) error {
 	if errors.Is(broken, op.ErrUnknownOutcome) {
-		return op.UnknownOutcome("node %s does not answer", a.node.name())
+		return op.UnknownOutcome("node %s does not answer", node)
 	}
-	return op.Unavailable("node %s does not answer", a.node.name())
+	return op.Unavailable("node %s does not answer", node)
 }
 
 // pause waits before the next attempt. A new map ends the pause: the keys may belong to another group now, which can serve them.

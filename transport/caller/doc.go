@@ -10,6 +10,8 @@
 // So its users have no retry logic. They translate requests into operations, and results into
 // answers.
 //
+// A client that does not reach a leader asks another node to relay its requests (detour.go, silence.go).
+//
 // A call without an error was done. Otherwise the error's kind says whether nothing happened, or
 // whether the outcome is unknown. See docs/decisions/0012-sessions.md.
 //

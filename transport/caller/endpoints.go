@@ -14,42 +14,93 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// greeted is a node that answers at an endpoint: its connection, its id, and its map.
+// greeted is a node that answers at an endpoint.
 type greeted struct {
 	conn    Conn
+	address string
 	node    string
+	relays  bool
 	cluster placement.Map
+	// overtaken are the endpoints that were asked before, and have not answered yet.
+	overtaken []string
 }
 
-// findNode returns the first node that answers at the endpoints. Each endpoint gets an equal share
-// of the time that ctx has left, so one that hangs leaves time for the others. If a node answers
-// that serves no requests now, the error gives that node's reason.
+// endpointAnswer is the end of an attempt to greet an endpoint.
+type endpointAnswer struct {
+	index int // in Config.Endpoints
+	found greeted
+	err   error
+}
+
+// findNode returns the first node that answers at the endpoints. It asks them in order. One that hangs delays the next one only for a
+// moment, and may still answer first.
 func (n *connections) findNode(ctx context.Context) (greeted, error) {
-	var told error
-	silent := map[string][]string{} // addresses by reason
-	for i, address := range n.cfg.Endpoints {
-		attempt, cancel := context.WithTimeout(ctx, n.share(ctx, len(n.cfg.Endpoints)-i))
-		found, err := n.greetAt(attempt, address)
+	endpoints := n.cfg.Endpoints
+	attempts, cancel := context.WithCancel(ctx)
+	answers := make(chan endpointAnswer, len(endpoints))
+	errs := make([]error, len(endpoints))
+	asked, open := 0, 0
+	defer func() {
 		cancel()
-		refused := errors.As(err, new(*refusalError))
-		switch {
-		case err == nil:
-			return found, nil
-		case errors.Is(err, op.ErrForbidden): // all nodes know the same users
-			return greeted{}, err
-		case refused && told == nil:
-			told = err
-		case !refused:
-			silent[rootOf(err)] = append(silent[rootOf(err)], address)
+		closeLate(answers, open)
+	}()
+	for asked < len(endpoints) || open > 0 {
+		var headStart <-chan time.Time
+		if i := asked; i < len(endpoints) {
+			asked++
+			open++
+			headStart = time.After(n.headStart(ctx, len(endpoints)-i))
+			go func() {
+				found, err := n.greetAt(attempts, endpoints[i])
+				answers <- endpointAnswer{i, found, err}
+			}()
 		}
-		if ctx.Err() != nil {
-			break
+		select {
+		case <-headStart:
+		case answer := <-answers:
+			open--
+			errs[answer.index] = answer.err
+			if errors.Is(answer.err, op.ErrForbidden) { // all nodes know the same users
+				return greeted{}, answer.err
+			}
+			if answer.err == nil {
+				answer.found.overtaken = withoutError(endpoints[:answer.index], errs)
+				return answer.found, nil
+			}
 		}
 	}
-	if told != nil {
-		return greeted{}, told
+	return greeted{}, noNodeError(ctx, endpoints, errs)
+}
+
+// closeLate waits for the attempts that have lost, and closes their connections.
+func closeLate(answers <-chan endpointAnswer, open int) {
+	for range open {
+		late := <-answers
+		if late.err == nil {
+			late.found.conn.Close()
+		}
 	}
-	return greeted{}, &op.Error{Kind: op.KindUnavailable, Message: "no node answers: " + listed(silent), Cause: ctx.Err()}
+}
+
+func withoutError(endpoints []string, errs []error) (pending []string) {
+	for i, address := range endpoints {
+		if errs[i] == nil {
+			pending = append(pending, address)
+		}
+	}
+	return pending
+}
+
+// noNodeError says why each endpoint has failed. If a node answers that serves no requests now, it is that node's reason.
+func noNodeError(ctx context.Context, endpoints []string, errs []error) error {
+	silent := map[string][]string{} // addresses by reason
+	for i, err := range errs {
+		if errors.As(err, new(*refusalError)) {
+			return err
+		}
+		silent[rootOf(err)] = append(silent[rootOf(err)], endpoints[i])
+	}
+	return &op.Error{Kind: op.KindUnavailable, Message: "no node answers: " + listed(silent), Cause: ctx.Err()}
 }
 
 // refusalError is the error of a node that serves no requests now.
@@ -67,13 +118,13 @@ func listed(silent map[string][]string) string {
 	return strings.Join(parts, "; ")
 }
 
-// share returns how long the first of so many endpoints may take.
-func (n *connections) share(ctx context.Context, among int) time.Duration {
+// headStart returns how long the first of so many endpoints is asked alone. It leaves the others an equal share of the time.
+func (n *connections) headStart(ctx context.Context, among int) time.Duration {
 	end, bounded := ctx.Deadline()
-	if !bounded || among == 1 {
-		return n.cfg.DialTimeout
+	if !bounded {
+		return n.cfg.AttemptTimeout
 	}
-	return time.Until(end) / time.Duration(among)
+	return min(n.cfg.AttemptTimeout, time.Until(end)/time.Duration(among))
 }
 
 // greetAt connects to address, and gets the cluster map of the node there.
@@ -92,26 +143,25 @@ func (n *connections) greetAt(ctx context.Context, address string) (greeted, err
 		conn.Close()
 		return greeted{}, err
 	}
-	n.foundAt[address] = greeting.Node
-	return greeted{conn, greeting.Node, m}, nil
+	return greeted{conn: conn, address: address, node: greeting.Node, relays: greeting.Relays, cluster: m}, nil
 }
 
 // connect connects to a node at address. If another node answers there, it fails.
-func (n *connections) connect(ctx context.Context, address, node string) (Conn, error) {
+func (n *connections) connect(ctx context.Context, address, node string) (_ Conn, relays bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.DialTimeout)
 	defer cancel()
 	conn, greeting, err := n.open(ctx, address)
 	if err != nil {
-		return nil, op.Unavailable("%s: %s", address, rootOf(err))
+		return nil, false, op.Unavailable("%s: %s", address, rootOf(err))
 	}
 	if greeting.Node != node {
 		conn.Close()
-		return nil, op.Unavailable("%s: node %s answers, but the cluster map says that this is %s", address, greeting.Node, node)
+		return nil, false, op.Unavailable("%s: node %s answers, but the cluster map says that this is %s", address, greeting.Node, node)
 	}
 	if greeting.Epoch > n.caller.Map().Epoch {
 		n.refreshSoon()
 	}
-	return conn, nil
+	return conn, greeting.Relays, nil
 }
 
 // open connects to address. It refuses nodes of another cluster.
@@ -149,11 +199,12 @@ func greet(ctx context.Context, c Conn, cluster string) (clusterop.Greeting, err
 	return g, nil
 }
 
-// probe checks that the node behind conn answers.
+// probe checks that the node behind conn answers. A refusal, for example at the user's rate limit, is an answer too.
 func (n *connections) probe(ctx context.Context, conn Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.DialTimeout)
 	defer cancel()
-	if _, err := greet(ctx, conn, n.cluster); err != nil {
+	_, err := greet(ctx, conn, n.cluster)
+	if err != nil && !errors.As(err, new(*refusalError)) {
 		return op.Unavailable("the node does not answer: %v", err)
 	}
 	return nil

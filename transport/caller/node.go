@@ -19,4 +19,6 @@ type node interface {
 	load() (waiting int, ready bool)
 	// lost reports whether the last attempt to reach the node has failed.
 	lost() bool
+	// relays reports whether the node passes a request to the leader if it is asked to.
+	relays() bool
 }

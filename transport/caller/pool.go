@@ -3,6 +3,7 @@ package caller
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,12 +11,10 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // The connections of a client to one node.
-
-// probeEvery is how often to ping a connection while calls wait for it.
-const probeEvery = time.Second
 
 // pool holds the connections to one node. Each connection has a goroutine, which dials it, checks
 // it, and removes it when it breaks.
@@ -27,6 +26,10 @@ type pool struct {
 	wg   sync.WaitGroup
 	live atomic.Pointer[[]Conn] // replaced under mu, never changed
 
+	canRelay   atomic.Bool               // by the node's last greeting
+	silentFrom atomic.Pointer[time.Time] // when the node counts as silent, unless it answers before; nil: it is not suspected
+	probeNow   tasks.Signal
+
 	mu       sync.Mutex
 	address  string
 	dial     *dial // in progress, or nil
@@ -34,6 +37,8 @@ type pool struct {
 	retryAt  time.Time
 	lastErr  error
 	closed   bool
+	// answering has a context for each live connection. It ends when a probe gets no answer.
+	answering map[Conn]context.Context
 }
 
 // dial is one attempt to add a connection. conn and err are set before done closes.
@@ -44,7 +49,7 @@ type dial struct {
 }
 
 func newPool(all *connections, id, address string) *pool {
-	p := &pool{all: all, id: id, address: address}
+	p := &pool{all: all, id: id, address: address, probeNow: tasks.NewSignal(), answering: map[Conn]context.Context{}}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.live.Store(new([]Conn))
 	return p
@@ -52,21 +57,50 @@ func newPool(all *connections, id, address string) *pool {
 
 func (p *pool) name() string { return p.id }
 
-// ask sends a request with the next write of a connection, or else on the one with the fewest waiting calls.
+func (p *pool) relays() bool { return p.canRelay.Load() }
+
+// ask sends a call's request, and learns from the result whether the node answers.
 func (p *pool) ask(ctx context.Context, until time.Time, a *call) (op.Result, error) {
-	conn, enough := p.leastPending()
-	if enough {
-		conn = cmp.Or(p.joinable(), conn)
-	} else {
-		var err error
-		waiting, cancel := context.WithDeadline(ctx, until) // its timer is only needed here
-		conn, err = p.take(waiting)
-		cancel()
-		if err != nil {
-			return op.Result{}, err
-		}
+	if p.isSilent() && a.hasOtherNodes() {
+		p.load() // dials if no connection is left to probe
+		return op.Result{}, errSilent(p.id, nil)
+	}
+	res, err := p.send(ctx, until, a)
+	switch {
+	case err == nil:
+		p.trust()
+	case !errors.Is(err, context.DeadlineExceeded):
+	case !a.waits() || ctx.Err() == nil: // a wait may outlast its caller's deadline on purpose
+		p.suspect(p.all.cfg.AttemptTimeout / probeShare)
+	}
+	return res, err
+}
+
+func (p *pool) send(ctx context.Context, until time.Time, a *call) (op.Result, error) {
+	conn, err := p.choose(ctx, until)
+	if err != nil {
+		return op.Result{}, err
+	}
+	a.req.Relay = a.req.Relay && p.relays() // the node may have started again, with an older release
+	switch {
+	case a.repeatable && !a.waits(), !a.hasOtherNodes():
+	case a.waits(), spans(a.req.Op):
+		return p.sendWhileAnswering(ctx, until, conn, a)
+	case a.group == a.table.meta:
+		return p.sendAfterProbe(ctx, until, conn, a)
 	}
 	return conn.DoUntil(ctx, until, &a.req)
+}
+
+// choose returns a connection that is about to write, or else the one with the fewest waiting calls.
+func (p *pool) choose(ctx context.Context, until time.Time) (Conn, error) {
+	conn, enough := p.leastPending()
+	if enough {
+		return cmp.Or(p.joinable(), conn), nil
+	}
+	ctx, cancel := context.WithDeadline(ctx, until) // its timer is only needed here
+	defer cancel()
+	return p.take(ctx)
 }
 
 // joinable returns a connection that is about to write, or nil. In a large cluster, a node gets few requests at a time, and system calls
@@ -98,8 +132,8 @@ func (p *pool) take(ctx context.Context) (Conn, error) {
 	}
 }
 
-// load returns the number of calls that wait for the node. Without a connection, ready is false,
-// and load dials in the background.
+// load returns the number of calls that wait for the node. ready is false if the node is silent, or has no connection.
+// In the latter case, load dials in the background.
 func (p *pool) load() (waiting int, ready bool) {
 	conns := *p.live.Load()
 	for _, c := range conns {
@@ -108,16 +142,16 @@ func (p *pool) load() (waiting int, ready bool) {
 	if len(conns) == 0 {
 		p.grow()
 	}
-	return waiting, len(conns) > 0
+	return waiting, len(conns) > 0 && !p.isSilent()
 }
 
 func (p *pool) connected() bool { return len(*p.live.Load()) > 0 }
 
-// lost reports whether there is no connection, and the last attempt to dial has failed.
+// lost reports whether the node is silent, or has no connection after a failed dial.
 func (p *pool) lost() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.connected() && p.lastErr != nil
+	return p.isSilent() || !p.connected() && p.lastErr != nil
 }
 
 // leastPending returns the connection with the fewest waiting calls, or nil. enough is true if no
@@ -153,71 +187,44 @@ func (p *pool) grow() (best Conn, d *dial, err error) {
 	return best, p.dial, p.lastErr
 }
 
-// run dials. If that succeeds, it keeps the connection until its end.
+// run dials, and adds the connection.
 func (p *pool) run(d *dial, address string) {
-	conn, err := p.all.connect(p.ctx, address, p.id)
+	conn, relays, err := p.all.connect(p.ctx, address, p.id)
 	p.mu.Lock()
 	p.dial = nil
 	d.conn, d.err = conn, err
 	if err != nil {
 		p.failLocked(err)
 	} else {
-		p.addLocked(conn)
+		p.addLocked(conn, relays)
 	}
 	p.mu.Unlock()
 	close(d.done)
 	if err != nil {
 		p.all.refreshSoon()
-		return
-	}
-	p.keep(conn)
-}
-
-// keep keeps c until it breaks or the pool closes. While requests wait for answers, it probes the
-// node. If the node does not answer, c gets no further calls, and is closed when its calls have
-// ended. To close it at once would make their outcomes unknown, although the node may only be slow.
-func (p *pool) keep(c Conn) {
-	defer c.Close()
-	defer p.remove(c)
-	tick := time.NewTicker(probeEvery)
-	defer tick.Stop()
-	for dying := false; ; {
-		select {
-		case <-c.Done():
-			return
-		case <-p.ctx.Done():
-			return
-		case <-tick.C:
-		}
-		if dying && c.Awaited() == 0 {
-			return
-		}
-		if dying || c.Pending() == 0 {
-			continue
-		}
-		if err := p.all.probe(p.ctx, c); err != nil {
-			dying = true
-			p.remove(c)
-			p.fail(err)
-		}
 	}
 }
 
 // adopt adds a connection that was dialled elsewhere. It returns false if there is no place for it.
-func (p *pool) adopt(c Conn) bool {
+func (p *pool) adopt(c Conn, relays bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed || len(*p.live.Load()) >= p.all.cfg.ConnsPerNode {
 		return false
 	}
-	p.addLocked(c)
-	p.wg.Go(func() { p.keep(c) })
+	p.addLocked(c, relays)
 	return true
 }
 
-func (p *pool) addLocked(c Conn) {
+// addLocked adds a connection, and starts its goroutine.
+func (p *pool) addLocked(c Conn, relays bool) {
 	p.failures, p.retryAt, p.lastErr = 0, time.Time{}, nil
+	p.canRelay.Store(relays)
+	p.trust()
+	answering, giveUp := context.WithCancel(context.Background())
+	p.answering[c] = answering
 	p.live.Store(new(append(slices.Clone(*p.live.Load()), c)))
+	p.wg.Go(func() { p.keep(c, giveUp) })
 }
 
 func (p *pool) fail(err error) {
@@ -228,6 +235,9 @@ func (p *pool) fail(err error) {
 
 func (p *pool) failLocked(err error) {
 	p.lastErr = err
+	if !p.connected() {
+		p.silentFrom.Store(nil) // from now on, calls get the error, which says more
+	}
 	p.retryAt = time.Now().Add(p.all.cfg.Backoff.After(p.failures))
 	p.failures++
 }
@@ -237,6 +247,7 @@ func (p *pool) remove(c Conn) {
 	defer p.mu.Unlock()
 	conns := slices.DeleteFunc(slices.Clone(*p.live.Load()), func(o Conn) bool { return o == c })
 	p.live.Store(&conns)
+	delete(p.answering, c)
 }
 
 // moveTo changes the address for later dials.

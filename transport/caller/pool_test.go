@@ -273,7 +273,7 @@ func TestACallJoinsTheNextWrite(t *testing.T) {
 	for joinable, want := range map[bool]int64{true: 5, false: 0} {
 		var p pool
 		p.live.Store(&[]Conn{queueConn{}, queueConn{pending: 5, joinable: joinable}})
-		if res, _ := p.ask(t.Context(), time.Time{}, new(call)); res.Number != want {
+		if res, _ := p.ask(t.Context(), time.Time{}, &call{repeatable: true}); res.Number != want {
 			t.Errorf("joinable %v: got the connection with %d calls, want %d", joinable, res.Number, want)
 		}
 	}

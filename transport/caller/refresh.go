@@ -63,7 +63,11 @@ func (n *connections) refreshOnce() error {
 func (n *connections) askForMap(at node, epoch uint64) (placement.Map, error) {
 	ctx, cancel := context.WithTimeout(n.caller.ctx, n.cfg.DialTimeout)
 	defer cancel()
-	conn, err := at.(*pool).take(ctx)
+	p := at.(*pool)
+	if p.isSilent() {
+		return placement.Map{}, errSilent(p.id, nil)
+	}
+	conn, err := p.take(ctx)
 	if err != nil {
 		return placement.Map{}, err
 	}
@@ -88,9 +92,17 @@ func (n *connections) seekAtEndpoints(t *table) {
 
 // adopt uses the map of a node that was found, and the connection to it.
 func (n *connections) adopt(found greeted) {
+	n.foundAt[found.address] = found.node
 	n.caller.install(found.cluster)
-	if p, known := n.caller.table.Load().nodes[found.node].(*pool); !known || !p.adopt(found.conn) {
+	if p, known := n.caller.table.Load().nodes[found.node].(*pool); !known || !p.adopt(found.conn, found.relays) {
 		found.conn.Close()
+	}
+	t := n.caller.table.Load()
+	for _, at := range t.cluster.Nodes {
+		p := t.nodes[at.ID].(*pool)
+		if slices.Contains(found.overtaken, at.Native) && !p.connected() {
+			p.suspect(0)
+		}
 	}
 }
 

@@ -31,7 +31,8 @@ type stage struct {
 	full   bool     // there is no room for a session
 	conns  []*stageConn
 
-	opening time.Duration // that it takes to open a session
+	opening  time.Duration // that it takes to open a session
+	relaying string        // the node that offers to relay
 }
 
 func newStage(t testing.TB) *stage {
@@ -268,7 +269,7 @@ func (c *stageConn) hello(ctx context.Context, o clusterop.Hello) (op.Result, er
 	case o.Cluster != "" && o.Cluster != cluster:
 		return op.Fail(op.Invalid("cluster", "this node belongs to %q", cluster)), nil
 	}
-	return op.Result{Detail: op.EncodeDetail(clusterop.Greeting{Cluster: cluster, Node: c.node, Epoch: epoch})}, nil
+	return op.Result{Detail: op.EncodeDetail(clusterop.Greeting{Cluster: cluster, Node: c.node, Epoch: epoch, Relays: c.node == s.relaying})}, nil
 }
 
 // The parts of a script.

@@ -35,9 +35,10 @@ type group struct {
 	voters   int    // how many of them can lead
 	near     uint64 // bit i: replicas[i] is in the caller's zone
 	sessions *sessions
-	leader   atomic.Pointer[node] // the node that probably leads
-	turn     atomic.Uint32        // distributes local reads
-	line     line                 // of calls while nobody leads
+	leader   atomic.Pointer[node]   // the node that probably leads
+	detour   atomic.Pointer[detour] // nil while the client reaches the leader
+	turn     atomic.Uint32          // distributes local reads
+	line     line                   // of calls while nobody leads
 	// atHand means that replicas[0] is the node in which the caller runs. It is always asked first,
 	// because it knows the leader.
 	atHand bool

@@ -162,6 +162,7 @@ type sibling struct {
 
 func (n sibling) name() string      { return n.id }
 func (n sibling) load() (int, bool) { return 0, !n.lost() }
+func (n sibling) relays() bool      { return false }
 
 func (n sibling) lost() bool {
 	return n.id != n.host.ID() && !n.host.Reachable(n.id)

@@ -189,7 +189,7 @@ func (c *Cluster) Start(id string) error {
 	}
 	cfg := shard.Config{
 		Hash: testhash.Hash(),
-		Join: s.Join, ID: s.ID, Native: id + ":native", Peer: address, Store: store, Init: init,
+		Join: s.Join, ID: s.ID, Native: Endpoint(id), Peer: address, Store: store, Init: init,
 		Groups: c.Groups, Replicas: 3, Logger: logs, Clock: s.Clock, Witness: s.Witness,
 	}
 	if c.Tune != nil {

@@ -7,6 +7,7 @@
 //     [Cluster.Tune], and call [Cluster.Form] (cluster.go).
 //  2. [Cluster.Do] asks any node, and [Cluster.At] asks one (requests.go). [Cluster.ServeRedis] adds a Redis port (front.go).
 //  3. [Cluster.Halt], [Cluster.Fabric] and [Node.Fault] break a node, a link and a disk. members.go adds nodes and splits groups.
+//     [Cluster.NewClientHost] gives Go clients paths to the nodes that can break too (clienthost.go).
 //  4. [Cluster.CheckDigests] compares the replicas (status.go).
 //
 // A random test begins with [RunSeeds]. Each seed gives a [Scene]: the size and the speed of a cluster. A [Nemesis] injects faults, while

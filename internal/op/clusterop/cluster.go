@@ -26,6 +26,7 @@ type Greeting struct {
 	Cluster string `codec:"cluster"`
 	Node    string `codec:"node"`
 	Epoch   uint64 `codec:"epoch"`
+	Relays  bool   `codec:"relays"` // the node understands op.Request.Relay
 }
 
 func (Hello) Code() op.Code              { return op.CodeHello }

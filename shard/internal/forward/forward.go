@@ -2,6 +2,7 @@ package forward
 
 import (
 	"context"
+	"encoding/binary"
 	"sync/atomic"
 	"time"
 
@@ -63,11 +64,22 @@ func (f *Forwarder) Forward(ctx context.Context, node string, req op.Request) op
 		}
 	}
 	lost := lostKind(req) // now, so that a long command is garbage once it is encoded
-	b, err := call(ctx, node, req.AppendTo([]byte{byte(peercall.Serve)}))
+	b, err := call(ctx, node, encodeCall(req))
 	if err != nil {
 		return op.Fail(peercall.NoAnswerError(lost, node, err))
 	}
 	return peercall.DecodeAnswer(lost, node, b)
+}
+
+// ownerSize is that of op.Request.Owner in a call.
+const ownerSize = 8
+
+// encodeCall returns the call for a request. One with an owner needs compat.Facts.RelayedOwners.
+func encodeCall(req op.Request) []byte {
+	if req.Owner == 0 {
+		return req.AppendTo([]byte{byte(peercall.Serve)})
+	}
+	return req.AppendTo(binary.BigEndian.AppendUint64([]byte{byte(peercall.ServeAs)}, req.Owner))
 }
 
 // RequestsIn returns for how many requests of clients an operation counts when it is forwarded.
@@ -121,11 +133,24 @@ func forwardTimeout(req op.Request) time.Duration {
 
 // ServeCall serves a request that another node has forwarded, and returns the encoded result. The result counts as memory until ctx ends.
 func (f *Forwarder) ServeCall(ctx context.Context, request []byte) ([]byte, error) {
+	return f.serveCall(ctx, 0, request)
+}
+
+// ServeCallAs is ServeCall for a request that may use only the sessions of one owner.
+func (f *Forwarder) ServeCallAs(ctx context.Context, body []byte) ([]byte, error) {
+	if len(body) < ownerSize {
+		return nil, peercall.ErrShort
+	}
+	return f.serveCall(ctx, binary.BigEndian.Uint64(body), body[ownerSize:])
+}
+
+func (f *Forwarder) serveCall(ctx context.Context, owner uint64, request []byte) ([]byte, error) {
 	req, err := opcodec.DecodeRequest(request)
 	if err != nil {
 		refusal := op.Fail(op.Invalid("request", "%v", err))
 		return refusal.AppendTo(nil), nil
 	}
+	req.Owner = owner
 	calls := &f.serving
 	limit := int64(MaxCalls)
 	if op.PatienceOf(req.Op) > 0 {

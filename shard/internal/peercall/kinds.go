@@ -14,6 +14,7 @@ const (
 	Transfer      Kind = 7  // a clusterop.Transfer for a group's leader → meta.Result
 	Latest        Kind = 8  // a question and reads, for a group's leader → see package reads
 	Serve         Kind = 9  // an op.Request → op.Result
+	ServeAs       Kind = 70 // the Owner of an op.Request in eight bytes, and the request → op.Result
 	FailureReport Kind = 10 // a report that a node is gone, or back → nothing
 	Front         Kind = 25 // a message from a front to the same front of another node → its answer
 	HotKeys       Kind = 28 // nothing → clusterop.NodeHotKeys

@@ -3,6 +3,7 @@
 //   - A read goes to package reads, a write to package writes, if this node has a replica of the group.
 //   - A transaction over several groups goes to a coordinator (coordination.go).
 //   - A cluster operation goes to package admin.
+//   - A request of a client that does not reach the leader goes there through this node (relay.go).
 //
 // # Invariants
 //

@@ -45,16 +45,25 @@ type Router struct {
 	cfg         Config
 	txns        tasks.Group // the transactions that this node coordinates, at most maxTxns
 	fenceChecks tasks.Group // at most maxFenceChecks
+	relays      tasks.Group // at most maxRelays
+	relayWaits  tasks.Group // at most maxRelayWaits
 }
 
 // New returns a router. Call AwaitRequests after the context has ended.
 func New(cfg Config) *Router {
-	return &Router{cfg: cfg, txns: tasks.Group{Max: maxTxns, Workers: cfg.Workers}, fenceChecks: tasks.Group{Max: maxFenceChecks}}
+	return &Router{
+		cfg:         cfg,
+		txns:        tasks.Group{Max: maxTxns, Workers: cfg.Workers},
+		fenceChecks: tasks.Group{Max: maxFenceChecks},
+		relays:      tasks.Group{Max: maxRelays, Workers: cfg.Workers},
+		relayWaits:  tasks.Group{Max: maxRelayWaits},
+	}
 }
 
 // AwaitRequests waits for the requests that have a goroutine.
 func (rt *Router) AwaitRequests() error {
-	return errors.Join(rt.txns.Close(context.Background()), rt.fenceChecks.Close(context.Background()))
+	ctx := context.Background()
+	return errors.Join(rt.txns.Close(ctx), rt.fenceChecks.Close(ctx), rt.relays.Close(ctx), rt.relayWaits.Close(ctx))
 }
 
 // Serve answers a client's request through reply. It does not block: if an answer takes time,
@@ -69,11 +78,14 @@ func (rt *Router) Serve(req op.Request, reply op.Replier) {
 		reply.Reply(op.Fail(op.Invalid("code", "%s is between nodes only", req.Op.Code())))
 		return
 	}
-	if req.Untrusted {
+	switch {
+	case req.Untrusted:
 		rt.checkFence(req, req.Op.(txnop.Fenced), reply)
-	} else if req.Level == op.Fresh { // this node may ask another one for the client
+	case req.Relay:
+		rt.relay(req, reply)
+	case req.Level == op.Fresh: // this node may ask another one for the client
 		rt.Answer(req, reply)
-	} else {
+	default:
 		rt.ServeHere(req, reply)
 	}
 }
