@@ -50,8 +50,13 @@ func (s *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	if s.newest == nil || s.newest.meta.ID != id {
 		return nil, nil, fmt.Errorf("open snapshot %s: there is none", id)
 	}
-	return new(s.newest.meta), io.NopCloser(bytes.NewReader(s.newest.Bytes())), nil
+	return new(s.newest.meta), memorySource{bytes.NewReader(s.newest.Bytes())}, nil
 }
+
+// memorySource can seek, like a file.
+type memorySource struct{ *bytes.Reader }
+
+func (memorySource) Close() error { return nil }
 
 func (s *memorySnapshots) Damaged(id string, reason error) error {
 	return fmt.Errorf("snapshot %s: %w: %w", id, ErrDamaged, reason)

@@ -6,7 +6,8 @@
 // A node opens one connection to each other node that it sends requests to, or that has
 // connected to it. Its requests go out on this connection, and the answers come back. So
 // there are two connections per pair of nodes, however many groups they share. Each snapshot
-// has a connection of its own, so that it does not delay other messages.
+// has a connection of its own, so that it does not delay other messages. If that breaks, the
+// transfer continues on the next one, see snapshot.go.
 //
 // If the connections of a node have ended, and its host refuses new ones, its process has
 // ended: the node is gone, see [Config]. A silent node is never called gone.

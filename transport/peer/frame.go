@@ -26,7 +26,7 @@ const (
 	kindVote       kind = 9  // a raft.RequestVoteRequest
 	kindPreVote    kind = 10 // a raft.RequestPreVoteRequest
 	kindTimeoutNow kind = 11 // a raft.TimeoutNowRequest
-	kindInstall    kind = 12 // a raft.InstallSnapshotRequest; chunks follow
+	kindInstall    kind = 12 // a raft.InstallSnapshotRequest; id: of the transfer; chunks follow
 	kindChunk      kind = 13 // the next bytes of a snapshot
 	kindEnd        kind = 14 // the snapshot is complete
 

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -138,14 +137,16 @@ func FuzzChunks(f *testing.F) {
 	}
 	f.Add(b.Bytes(), uint16(20))
 	f.Fuzz(func(t *testing.T, b []byte, cut uint16) {
-		c := &chunkReader{r: bufio.NewReader(bytes.NewReader(b[:min(len(b), int(cut))])), limit: 1 << 16}
-		got, err := io.ReadAll(c)
-		if len(got) > len(b) {
-			t.Fatalf("%d bytes of %d", len(got), len(b))
+		b = b[:min(len(b), int(cut))]
+		frames := bufio.NewReader(bytes.NewReader(b))
+		for got := 0; got <= len(b); {
+			chunk, err := readChunk(frames, 1<<16)
+			if err != nil {
+				return
+			}
+			got += len(chunk)
 		}
-		if _, again := c.Read(make([]byte, 1)); err != nil && !errors.Is(again, err) {
-			t.Fatalf("err = %v, then %v", err, again)
-		}
+		t.Fatalf("the chunks have more than the %d bytes of their frames", len(b))
 	})
 }
 

@@ -220,7 +220,12 @@ func (n *Network) unpack(from From, k kind, target, payload []byte) (*replica, a
 	if r == nil {
 		return nil, nil, fmt.Errorf("no replica %q here", target)
 	}
-	return r, request, r.check(from.Node, request)
+	err = r.check(from.Node, request)
+	if err != nil {
+		return nil, nil, err
+	}
+	r.arrival.Load().noteRequest(from.Node, request)
+	return r, request, nil
 }
 
 // failed answers a request with an error.

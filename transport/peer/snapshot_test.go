@@ -155,8 +155,17 @@ func TestDamagedSnapshotIsNoEnd(t *testing.T) {
 	}
 	whole := wire.Bytes()
 	read := func(b []byte) (string, error) {
-		got, err := io.ReadAll(&chunkReader{r: bufio.NewReader(bytes.NewReader(b)), limit: 1000})
-		return string(got), err
+		frames := bufio.NewReader(bytes.NewReader(b))
+		for got := ""; ; {
+			chunk, err := readChunk(frames, 1000)
+			if err == io.EOF {
+				return got, nil
+			}
+			if err != nil {
+				return got, err
+			}
+			got += string(chunk)
+		}
 	}
 	if got, err := read(whole); got != "0123456789" || err != nil {
 		t.Fatalf("whole: %q, %v", got, err)

@@ -54,6 +54,8 @@ type NodeStatus struct {
 	CrossGroupTxns int64 `codec:"cross_group_txns,omitempty"`
 	// OrderedCommands counts the Redis commands that have taken further commits to keep the order of their pipeline over several groups.
 	OrderedCommands int64 `codec:"ordered_commands,omitempty"`
+	// Snapshots are those that its leaders send, and those that its cold replicas fetch.
+	Snapshots []SnapshotTransfer `codec:"snapshots,omitempty"`
 	// LostWrites says that it keeps committed entries which their group has lost.
 	LostWrites bool `codec:"lost_writes,omitempty"`
 	// Clock compares its system clock with the cluster's.

@@ -166,8 +166,8 @@ func (r *Replica) WakeFromDisk() error {
 	c := r.coldLog
 	c.waking.Store(true)
 	defer c.waking.Store(false)
-	r.fetcher.storing.Lock() // a fetch gives up when it sees waking
-	defer r.fetcher.storing.Unlock()
+	r.fetcher.storing <- struct{}{} // a fetch gives up when it sees waking
+	defer func() { <-r.fetcher.storing }()
 	seed, err := loadDormancy(r.store)
 	if err != nil {
 		return err

@@ -27,6 +27,7 @@
 //   - holders makes writes wait for the replicas that have a lease (holders.go).
 //   - compactor writes snapshots, and scrubber reads them again (compact.go, scrub.go).
 //   - coldLog stands in for the state of a cold replica (cold.go). Its fetcher copies snapshots from others (fetch.go, lender.go).
+//   - A snapshot for a follower outlives broken connections (outgoing.go).
 //   - wakeups sends a snapshot to a dormant replica (dormant.go).
 //
 // # Faults of hashicorp/raft

@@ -1,13 +1,12 @@
 package consensus
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -29,8 +28,8 @@ const (
 	idlePause  = 5 * time.Second
 	// leastFetch is how many bytes a log may have, however small the state is.
 	leastFetch = keepBytes
-	// partTries is how often a part of a snapshot is asked for.
-	partTries = 3
+	// lenderPatience is how long a broken fetch waits for its node while another one offers a snapshot.
+	lenderPatience = 10 * time.Second
 )
 
 // fetcher replaces the snapshot of one cold replica by that of a warm one.
@@ -40,7 +39,8 @@ type fetcher struct {
 	scrubber  *scrubber
 	coldLog   *coldLog
 
-	storing sync.Mutex // held during a fetch, and while the replica wakes
+	storing  chan struct{}            // full during a fetch, and while the replica wakes
+	progress atomic.Pointer[Transfer] // nil between fetches
 
 	// Only maintain uses these.
 	looked  time.Time
@@ -190,11 +190,12 @@ func (f *fetcher) fits(s StoredSnapshot) bool {
 
 // fetch checks a snapshot while it stores it, and then shortens the log.
 func (f *fetcher) fetch(o offer) error {
-	locked := f.storing.TryLock()
-	if !locked {
+	select {
+	case f.storing <- struct{}{}:
+		defer func() { <-f.storing }()
+	default:
 		return errWaking
 	}
-	defer f.storing.Unlock()
 	if !f.coldLog.cold.Load() {
 		return errWaking
 	}
@@ -235,6 +236,7 @@ func (f *fetcher) download(o offer) error {
 	if err != nil {
 		return err
 	}
+	defer f.progress.Store(nil)
 	parts := &partReader{fetcher: f, offer: o}
 	index, err := f.large.VerifySnapshot(io.TeeReader(parts, sink))
 	if err == nil && (index > o.Index || parts.offset != o.Size) {
@@ -287,22 +289,48 @@ func (p *partReader) next() (err error) {
 	if p.offset >= p.Size {
 		return io.EOF
 	}
-	if f.coldLog.waking.Load() {
-		return errWaking
+	p.report(false)
+	p.rest, err = p.ask()
+	if err != nil {
+		return err
 	}
-	var answer SnapshotAnswer
-	for range partTries {
-		answer, err = f.host.cfg.AskSnapshot(f.ctx, p.node, SnapshotCall{Group: f.group, ID: p.ID, Offset: p.offset})
-		if err == nil {
-			break
-		}
+	if len(p.rest) == 0 {
+		return errors.New("the other replica no longer has it")
 	}
-	if len(answer.Part) == 0 {
-		return cmp.Or(err, errors.New("the other replica no longer has it"))
-	}
-	p.rest = answer.Part
 	p.offset += int64(len(p.rest))
 	pace := &f.host.snapshots
 	tasks.Throttle(f.ctx, &pace.pace, len(p.rest), max(pace.perSecond(), float64(pace.hurried())))
 	return f.ctx.Err()
+}
+
+// ask returns the next part. If a fetch that has begun breaks, it waits for the link.
+func (p *partReader) ask() ([]byte, error) {
+	f := p.fetcher
+	giveUp := time.Now().Add(resumePatience)
+	hasAlternative := false
+	for try := 0; !f.coldLog.waking.Load(); try++ {
+		answer, err := f.host.cfg.AskSnapshot(f.ctx, p.node, SnapshotCall{Group: f.group, ID: p.ID, Offset: p.offset})
+		if err == nil || p.offset == 0 || time.Now().After(giveUp) {
+			return answer.Part, err
+		}
+		p.report(true)
+		if !hasAlternative && time.Until(giveUp) > lenderPatience && p.othersOffer() {
+			hasAlternative = true
+			giveUp = time.Now().Add(lenderPatience)
+		}
+		err = resumePauses.Pause(f.ctx, try)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return nil, errWaking
+}
+
+func (p *partReader) othersOffer() bool {
+	return slices.ContainsFunc(p.fetcher.askOthers(), func(o offer) bool { return o.node != p.node && o.Index > 0 })
+}
+
+func (p *partReader) report(interrupted bool) {
+	f := p.fetcher
+	f.progress.Store(&Transfer{Group: f.group, From: p.node, To: f.node, Sent: p.offset, Size: p.Size, Interrupted: interrupted})
 }

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"io"
 	"maps"
 	"math"
 	"sync"
@@ -333,17 +332,6 @@ func (t releasedTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddre
 		end := request.PrevLogEntry + uint64(len(request.Entries)) // the transport cuts a long request to what it has sent
 		t.holders.acknowledged(id, request.Term, end)
 		t.logs.transfers.reached(id, end)
-	}
-	return err
-}
-
-// InstallSnapshot sends a snapshot. The log keeps what the receiver will need after it.
-func (t releasedTransport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, request *raft.InstallSnapshotRequest, answer *raft.InstallSnapshotResponse, state io.Reader) error {
-	snapshot := &sending{Reader: state, size: request.Size, began: time.Now()}
-	t.logs.transfers.begin(id, request.LastLogIndex, snapshot)
-	err := t.send(id, snapshot, func(state io.Reader) error { return t.Transport.InstallSnapshot(id, addr, request, answer, state) })
-	if err != nil || !answer.Success {
-		t.logs.transfers.end(id)
 	}
 	return err
 }

@@ -13,7 +13,7 @@ import (
 const (
 	// partBytes is the most that one answer has of a snapshot. Appends wait behind it.
 	partBytes = 256 << 10
-	// lendTime is how long a snapshot stays open after its last part was read.
+	// lendTime is how long a snapshot stays open after a part was read. An unfinished loan waits for resumePatience, unless the disk is short.
 	lendTime = 30 * time.Second
 )
 
@@ -83,16 +83,16 @@ type loans struct {
 type loan struct {
 	id     string
 	state  io.ReadCloser
-	offset int64 // of part
-	part   []byte
+	size   int64
+	offset int64 // of the next read
 	used   time.Time
 }
 
-// read returns a part that follows the last one, or that one again. It returns nil for any other, and after an error.
+// read returns a part of a snapshot that is stored or lent. It returns nil for any other, and after an error.
 func (ls *loans) read(node, id string, offset int64) []byte {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	if offset == 0 {
+	if l := ls.byNode[node]; l == nil || l.id != id || offset == 0 {
 		ls.openLocked(node, id)
 	}
 	l := ls.byNode[node]
@@ -100,31 +100,29 @@ func (ls *loans) read(node, id string, offset int64) []byte {
 		return nil
 	}
 	l.used = time.Now()
-	if offset == l.offset+int64(len(l.part)) {
-		part := make([]byte, partBytes)
-		n, _ := io.ReadFull(l.state, part) // the reader checks what it gets
-		l.offset = offset
-		l.part = part[:n]
-	}
-	if offset != l.offset {
+	err := seek(l.state, l.offset, offset)
+	if err != nil {
 		return nil
 	}
-	return l.part
+	part := make([]byte, partBytes)
+	n, _ := io.ReadFull(l.state, part) // the reader checks what it gets
+	l.offset = offset + int64(n)
+	return part[:n]
 }
 
 func (ls *loans) openLocked(node, id string) {
-	ls.endLocked(node)
 	if ls.ctx.Err() != nil { // nobody would close it
 		return
 	}
-	_, state, err := ls.store.Snapshots.Open(id)
+	meta, state, err := ls.store.Snapshots.Open(id)
 	if err != nil {
 		return
 	}
+	ls.endLocked(node)
 	if ls.byNode == nil {
 		ls.byNode = map[string]*loan{}
 	}
-	ls.byNode[node] = &loan{id: id, state: state}
+	ls.byNode[node] = &loan{id: id, state: state, size: meta.Size}
 }
 
 func (ls *loans) endLocked(node string) {
@@ -142,7 +140,11 @@ func (ls *loans) endIdle() {
 	}
 	defer ls.mu.Unlock()
 	for node, l := range ls.byNode {
-		if time.Since(l.used) >= lendTime {
+		patience := lendTime
+		if l.offset < l.size && !ls.host.disk.short.Load() {
+			patience = resumePatience
+		}
+		if time.Since(l.used) >= patience {
 			ls.endLocked(node)
 		}
 	}

@@ -38,7 +38,7 @@ func TestOnlyReplicasThatJoinGetTheirDataSlowly(t *testing.T) {
 		send := func(id raft.ServerID, seconds int64, m *moves) time.Duration {
 			transport := newReleasedTransport(t.Context(), devouring{}, logs, members, m, nil)
 			var answer raft.InstallSnapshotResponse
-			err := transport.InstallSnapshot(id, "", &raft.InstallSnapshotRequest{LastLogIndex: 500}, &answer, io.LimitReader(zeros{}, seconds*rate))
+			err := transport.sendSnapshot(id, &raft.InstallSnapshotRequest{LastLogIndex: 500}, &answer, io.LimitReader(zeros{}, seconds*rate), nil)
 			if (err == nil) != (id != "late") {
 				t.Errorf("%s: %v", id, err)
 			}
@@ -62,7 +62,7 @@ func TestOnlyReplicasThatJoinGetTheirDataSlowly(t *testing.T) {
 		stopped, stop := context.WithCancel(t.Context())
 		stop()
 		last := newReleasedTransport(stopped, devouring{}, logs, members, &moves{perSecond: slow.perSecond, turn: make(chan struct{}, 1)}, nil)
-		if err := last.InstallSnapshot("n3", "", &raft.InstallSnapshotRequest{LastLogIndex: 500}, new(raft.InstallSnapshotResponse), io.LimitReader(zeros{}, 10*rate)); !errors.Is(err, context.Canceled) {
+		if err := last.sendSnapshot("n3", &raft.InstallSnapshotRequest{LastLogIndex: 500}, new(raft.InstallSnapshotResponse), io.LimitReader(zeros{}, 10*rate), nil); !errors.Is(err, context.Canceled) {
 			t.Errorf("a stopping replica sends a snapshot: %v", err)
 		}
 		if at := <-ends; at != 300*time.Second {

@@ -239,7 +239,7 @@ func (r *Replica) buildParts(c Config, opened time.Time) {
 	r.scrubber = &scrubber{instance: in, compactor: r.compactor, replica: r}
 	r.coldLog = &coldLog{instance: in, compactor: r.compactor, commits: &r.commits, dormant: &r.dormant, woken: r.leadership.changed.Send}
 	r.coldLog.cold.Store(c.Cold)
-	r.fetcher = &fetcher{instance: in, compactor: r.compactor, scrubber: r.scrubber, coldLog: r.coldLog}
+	r.fetcher = &fetcher{instance: in, compactor: r.compactor, scrubber: r.scrubber, coldLog: r.coldLog, storing: make(chan struct{}, 1)}
 	r.loans = &loans{instance: in}
 	r.wakeups = &wakeups{instance: in}
 }
@@ -364,7 +364,9 @@ func (r *Replica) Close() error {
 	}
 	r.logs.close() // the state machine may be waiting for a disk that hangs
 	r.holders.close()
-	err := r.raft.Shutdown().Error()
+	stopped := r.raft.Shutdown()
+	err := r.transport.Close() // Raft may be waiting for the rest of a snapshot
+	err = errors.Join(err, stopped.Error())
 	r.logs.wait()
 	r.announcer.close()
 	r.wg.Wait()

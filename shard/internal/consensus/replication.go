@@ -98,7 +98,9 @@ func (t replicationTransport) InstallSnapshot(id raft.ServerID, addr raft.Server
 		return errDeposed
 	}
 	t.replica.wakeups.note(id, true)
-	err := t.releasedTransport.InstallSnapshot(id, addr, request, answer, state)
+	// A leader that has only stepped down goes on, because its group may have no majority without this follower.
+	wanted := func() bool { return t.term() == request.Term && hasID(t.holders.others(), id) }
+	err := t.sendSnapshot(id, request, answer, state, wanted)
 	if t.replica.wakeups.note(id, false) && err == nil {
 		t.replica.nudge() // Raft applies the entries behind a snapshot only when the commit index rises
 	}

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -51,22 +50,6 @@ func (x transfer) lastProgress() time.Time {
 		return x.at
 	}
 	return x.at.Add(time.Duration(x.snapshot.last.Load()))
-}
-
-// sending is a snapshot that Raft reads for another replica.
-type sending struct {
-	io.Reader
-	size  int64
-	began time.Time
-	sent  atomic.Int64
-	last  atomic.Int64 // the time from the beginning to the last read, in ns
-}
-
-func (s *sending) Read(b []byte) (int, error) {
-	n, err := s.Reader.Read(b)
-	s.sent.Add(int64(n))
-	s.last.Store(int64(time.Since(s.began)))
-	return n, err
 }
 
 // Sending is how far a snapshot for another replica is.
@@ -130,6 +113,36 @@ func (t *transfers) end(id raft.ServerID) {
 	t.any.Store(len(t.open) > 0)
 }
 
+// finish notes that a snapshot has arrived, or never will. The leader of a later term may have begun another one meanwhile.
+func (t *transfers) finish(id raft.ServerID, snapshot *sending, arrived bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	x := t.open[id]
+	switch {
+	case x.snapshot != snapshot:
+	case arrived:
+		x.snapshot = nil
+		x.at = time.Now()
+		t.open[id] = x
+	default:
+		delete(t.open, id)
+		t.any.Store(len(t.open) > 0)
+	}
+}
+
+// accepted returns the snapshots that receivers have begun to take.
+func (t *transfers) accepted() map[raft.ServerID]*sending {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	snapshots := map[raft.ServerID]*sending{}
+	for id, x := range t.open {
+		if x.snapshot != nil && x.snapshot.accepted.Load() {
+			snapshots[id] = x.snapshot
+		}
+	}
+	return snapshots
+}
+
 // reached notes that a replica has all entries up to an index.
 func (t *transfers) reached(id raft.ServerID, index uint64) {
 	if !t.any.Load() {
@@ -147,12 +160,14 @@ func (t *transfers) spare(to, last uint64) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, x := range t.open {
-		caughtUp := x.has+leastTrailing >= last // the log keeps so many entries for everybody
-		if caughtUp || time.Since(x.lastProgress()) > transferPatience || x.waiting.bytes > x.most {
+		caughtUp := x.snapshot == nil && x.has+leastTrailing >= last // the log keeps so many entries for everybody
+		hopeless := time.Since(x.lastProgress()) > transferPatience || x.waiting.bytes > x.most
+		switch {
+		case !caughtUp && !hopeless:
+			to = min(to, x.has-1) // Raft compares the terms at has
+		case x.snapshot == nil: // otherwise the status shows it until finish
 			delete(t.open, id)
-			continue
 		}
-		to = min(to, x.has-1) // Raft compares the terms at has
 	}
 	t.any.Store(len(t.open) > 0)
 	return to
