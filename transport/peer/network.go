@@ -222,7 +222,7 @@ func (n *Network) StartElection(id raft.ServerID) error {
 	if err != nil {
 		return err
 	}
-	_, err = r.prompt(&raft.TimeoutNowRequest{RPCHeader: r.header()}, nil)
+	_, err = r.prompt(&raft.TimeoutNowRequest{RPCHeader: r.header()})
 	return err
 }
 
@@ -234,7 +234,7 @@ func (n *Network) AwaitHandled(ctx context.Context, id raft.ServerID) error {
 		return err
 	}
 	// Raft answers an append of term 0, and ignores it otherwise.
-	handled, err := r.prompt(&raft.AppendEntriesRequest{RPCHeader: r.header()}, nil)
+	handled, err := r.prompt(&raft.AppendEntriesRequest{RPCHeader: r.header()})
 	if err != nil {
 		return err
 	}
