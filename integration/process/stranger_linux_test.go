@@ -25,6 +25,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/cluster"
 	"github.com/ringraft/ringraft/integration/testkit/livecluster"
+	"github.com/ringraft/ringraft/integration/testkit/netns"
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 )
@@ -48,10 +49,10 @@ type site struct {
 	login []string // the variables with which the owner's commands log in, on the first machine
 }
 
-func (s *site) host(machine int) string { return s.wire.host(machine+1, 2) }
+func (s *site) host(machine int) string { return s.wire.Host(netns.Place(machine + 1)) }
 
 func (s *site) command(machine int, program string, env []string, args ...string) *exec.Cmd {
-	cmd := exec.Command("ip", append([]string{"netns", "exec", s.wire.namespace(machine), program}, args...)...)
+	cmd := exec.Command("ip", append([]string{"netns", "exec", s.wire.Namespace(netns.Place(machine + 1)), program}, args...)...)
 	cmd.Dir = filepath.Join(s.dir, strconv.Itoa(machine))
 	cmd.Env = cluster.Env(env...)
 	if err := os.MkdirAll(cmd.Dir, 0o700); err != nil {
@@ -175,7 +176,7 @@ func (s *site) dial(_ context.Context, network, address string) (conn net.Conn, 
 	dialing.Go(func() {
 		runtime.LockOSThread() // the thread ends with the goroutine
 		var namespace *os.File
-		namespace, err = os.Open("/run/netns/" + s.wire.namespace(strangerPlace))
+		namespace, err = os.Open("/run/netns/" + s.wire.Namespace(strangerPlace+1))
 		if err != nil {
 			return
 		}
