@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"net"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,20 @@ const (
 type machine struct {
 	native, peer, redis, sentinel, cluster string
 	clusterRange                           []string // begins with cluster
+	wrapper                                []string // runs a command there; nil: it is this machine
+}
+
+func hostOf(address string) string {
+	host, _, _ := net.SplitHostPort(address) // all addresses of tests have a port
+	return host
+}
+
+func portOf(address string) string { return strings.TrimPrefix(address, hostOf(address)+":") }
+
+// command returns a command that runs on the machine.
+func (m machine) command(program string, args ...string) *exec.Cmd {
+	all := slices.Concat(m.wrapper, []string{program}, args)
+	return exec.Command(all[0], all[1:]...)
 }
 
 type fleetNode struct {
@@ -101,7 +116,7 @@ func (f *fleet) newNode() *fleetNode {
 	f.lastID++
 	n := &fleetNode{machine: f.spare[0], id: fmt.Sprint("n", f.lastID)}
 	f.spare = f.spare[1:]
-	f.run("cert", "node", n.id, "127.0.0.1")
+	f.run("cert", "node", n.id, hostOf(n.native))
 	n.flags = append([]string{
 		"--id", n.id, "--data", n.id, "--certs", "certs/node-" + n.id, "--requirepass", firstPassword,
 		"--native", n.native, "--peer", n.peer, "--resp", n.redis,
@@ -119,7 +134,7 @@ func (f *fleet) newNode() *fleetNode {
 }
 
 func (f *fleet) start(n *fleetNode) {
-	p := startProcess(f.t, f.command(append([]string{"server"}, n.flags...)))
+	p := startProcess(f.t, f.commandOn(n.machine, append([]string{"server"}, n.flags...)))
 	n.process = p
 	f.t.Cleanup(func() {
 		if f.t.Failed() && n.process == p {
@@ -128,8 +143,10 @@ func (f *fleet) start(n *fleetNode) {
 	})
 }
 
-func (f *fleet) command(args []string) *exec.Cmd {
-	cmd := exec.Command(f.program, args...)
+func (f *fleet) command(args []string) *exec.Cmd { return f.commandOn(machine{}, args) }
+
+func (f *fleet) commandOn(m machine, args []string) *exec.Cmd {
+	cmd := m.command(f.program, args...)
 	cmd.Dir = f.dir
 	cmd.Env = cluster.Env()
 	return cmd

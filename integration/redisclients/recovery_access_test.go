@@ -14,7 +14,7 @@ import (
 // access is all that a client knows of a system.
 type access struct {
 	mode      mode
-	addresses []string // of the Sentinels, or the seeds
+	addresses []string // of the Sentinels, the seeds, or one plain port
 	login     login
 }
 
@@ -32,8 +32,14 @@ func accessTo(members []*fleetNode, m mode, l login) access {
 
 // connect returns a client that never repeats a command.
 func (way access) connect(timeout time.Duration) redis.UniversalClient {
-	if way.mode != sentinelMode {
+	if way.mode.isCluster() {
 		return way.connectToCluster(timeout)
+	}
+	if way.mode == plainMode {
+		return redis.NewClient(&redis.Options{
+			Addr: way.addresses[0], Password: way.login.password, TLSConfig: way.login.tls,
+			MaxRetries: -1, DialerRetries: 1, DialTimeout: timeout, ReadTimeout: timeout,
+		})
 	}
 	c := failoverClient(way.addresses, way.login)
 	c.Options().DB = way.login.database
@@ -105,7 +111,7 @@ func publishNews(t *testing.T, way access, next func() int) (stop func()) {
 		})
 	}
 	begin(newsChannel, c.Publish)
-	if way.mode != sentinelMode {
+	if way.mode.isCluster() {
 		for _, channel := range shardChannels {
 			begin(channel, c.SPublish)
 		}

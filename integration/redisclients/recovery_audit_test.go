@@ -65,7 +65,7 @@ func newAudit(m mode, programs []program) *audit {
 	for _, p := range programs {
 		for _, c := range p.clients {
 			for _, name := range c.activities {
-				if name != "shard-messages" || m != sentinelMode {
+				if name != "shard-messages" || m.isCluster() {
 					a.activities[c.name+" "+name] = newActivity(c, name)
 				}
 			}

@@ -3,7 +3,6 @@ package redisclients
 import (
 	"flag"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -41,12 +40,10 @@ func startControl(t *testing.T, program string, m mode) system {
 	return startRedisCluster(servers)
 }
 
-func portOf(address string) string { return strings.TrimPrefix(address, cluster.Localhost+":") }
-
 // configure returns the name of a new configuration file.
 func (s *redisServers) configure(address string, lines ...string) string {
 	dir := s.t.TempDir()
-	lines = append(lines, "bind "+cluster.Localhost, "port 0", "tls-port "+portOf(address), "dir "+dir, "tls-auth-clients no", "tls-replication yes",
+	lines = append(lines, "bind "+hostOf(address), "port 0", "tls-port "+portOf(address), "dir "+dir, "tls-auth-clients no", "tls-replication yes",
 		"tls-ca-cert-file "+s.admin.caFile, "tls-cert-file "+s.certs+"/tls.crt", "tls-key-file "+s.certs+"/tls.key")
 	return replaceFile(s.t, filepath.Join(dir, "redis.conf"), strings.Join(lines, "\n"))
 }
@@ -65,7 +62,7 @@ func (s *redisServers) add(m machine, lines ...string) {
 }
 
 func (s *redisServers) start(n *fleetNode) {
-	n.process = startProcess(s.t, exec.Command(s.program, n.flags...))
+	n.process = startProcess(s.t, n.command(s.program, n.flags...))
 }
 
 func (s *redisServers) remove(n *fleetNode) {
@@ -99,26 +96,36 @@ func (s *redisServers) await(want int, text string, command ...any) {
 	})
 }
 
-// redisSentinel has four servers. Its Sentinels stay alive, and take a master for dead after 1 s.
+// redisSentinel has servers and Sentinels. The latter stay alive, and take a master for dead after 1 s.
 type redisSentinel struct {
 	redisServers
 	way access
 }
 
 func startRedisSentinel(servers redisServers) *redisSentinel {
-	s := &redisSentinel{redisServers: servers}
-	next := cluster.ReservePorts(s.t).NextAddress
-	s.add(machine{redis: next()})
-	master := cluster.Localhost + " " + portOf(s.nodes[0].redis)
+	next := cluster.ReservePorts(servers.t).NextAddress
+	all := []machine{{redis: next()}}
 	for range nodes {
-		s.add(machine{redis: next(), sentinel: next()}, "replicaof "+master)
+		all = append(all, machine{redis: next(), sentinel: next()})
 	}
-	s.await(nodes, "master_link_status:up", "INFO")
-	s.way = accessTo(s.nodes[1:], sentinelMode, s.admin)
-	for _, address := range s.way.addresses {
-		file := s.configure(address, "sentinel monitor mymaster "+master+" 2", "sentinel auth-pass mymaster "+firstPassword,
+	return startRedisSentinelOn(servers, all)
+}
+
+// startRedisSentinelOn starts a server on each machine, and a Sentinel on those with an address for one. The first is the master.
+func startRedisSentinelOn(servers redisServers, all []machine) *redisSentinel {
+	s := &redisSentinel{redisServers: servers}
+	s.add(all[0])
+	master := hostOf(all[0].redis) + " " + portOf(all[0].redis)
+	for _, m := range all[1:] {
+		s.add(m, "replicaof "+master)
+	}
+	s.await(len(all)-1, "master_link_status:up", "INFO")
+	watchers := slices.DeleteFunc(slices.Clone(s.nodes), func(n *fleetNode) bool { return n.sentinel == "" })
+	s.way = accessTo(watchers, sentinelMode, s.admin)
+	for _, n := range watchers {
+		file := s.configure(n.sentinel, "sentinel monitor mymaster "+master+" 2", "sentinel auth-pass mymaster "+firstPassword,
 			"sentinel down-after-milliseconds mymaster 1000", "sentinel failover-timeout mymaster 5000")
-		startProcess(s.t, exec.Command(s.program, file, "--sentinel"))
+		startProcess(s.t, n.command(s.program, file, "--sentinel"))
 	}
 	s.awaitHealth()
 	return s

@@ -25,7 +25,10 @@ const (
 	sentinelMode mode = "sentinel"
 	portMode     mode = "port"  // one cluster port for each node
 	rangeMode    mode = "range" // one for each replica
+	plainMode    mode = "plain" // the Redis port of one node
 )
+
+func (m mode) isCluster() bool { return slices.Contains(clusterModes, m) }
 
 var (
 	allModes     = []mode{sentinelMode, portMode, rangeMode}
@@ -58,6 +61,9 @@ type system interface {
 	split()
 	drainMaster()
 }
+
+// injector is a system with faults of its own.
+type injector interface{ inject(*trial, fault) }
 
 func TestRecovery(t *testing.T) {
 	t.Parallel()
@@ -146,6 +152,10 @@ func runTrial(t *testing.T, s system, programs []program, faults []fault, compla
 
 func (r *trial) inject(f fault) {
 	s := r.system
+	if own, ok := s.(injector); ok {
+		own.inject(r, f)
+		return
+	}
 	switch f {
 	case move:
 		s.moveLeader()

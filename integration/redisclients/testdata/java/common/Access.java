@@ -3,7 +3,7 @@ package recovery;
 import java.nio.file.Path;
 import java.util.List;
 
-/** All that a client knows of the servers. The addresses are those of the Sentinels, or the seeds of a cluster. */
+/** All that a client knows of the servers. The addresses are those of the Sentinels, the seeds of a cluster, or one plain port. */
 record Access(String mode, List<String> addresses, String user, String password, Path caFile) {
     static Access fromEnvironment() {
         return new Access(
@@ -16,6 +16,10 @@ record Access(String mode, List<String> addresses, String user, String password,
 
     boolean usesSentinel() {
         return mode.equals("sentinel");
+    }
+
+    boolean usesPlainPort() {
+        return mode.equals("plain");
     }
 
     /** The single cluster port lists no replica if every node leads a group. */

@@ -29,9 +29,17 @@ final class LettuceProgram {
     static void start(Workload workload, Access access) {
         if (access.usesSentinel()) {
             startWithSentinel(workload, access);
+        } else if (access.usesPlainPort()) {
+            startWithPlainPort(workload, access);
         } else {
             startWithCluster(workload, access);
         }
+    }
+
+    private static void startWithPlainPort(Workload workload, Access access) {
+        var uri = RedisURI.create("rediss://" + access.user() + ":" + access.password() + "@" + access.addresses().getFirst());
+        RedisClient client = RedisClient.create(uri);
+        run(workload, client.connect().sync(), client.connectPubSub());
     }
 
     private static void startWithSentinel(Workload workload, Access access) {
