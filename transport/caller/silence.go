@@ -29,7 +29,8 @@ const (
 
 // suspect probes the node. It counts as silent unless it answers within grace.
 func (p *pool) suspect(grace time.Duration) {
-	if p.silentFrom.CompareAndSwap(nil, new(time.Now().Add(grace))) {
+	isNew := p.silentFrom.CompareAndSwap(nil, new(time.Now().Add(grace)))
+	if isNew {
 		p.probeNow.Send()
 	}
 }
@@ -67,7 +68,10 @@ func (p *pool) keep(c Conn, giveUp context.CancelFunc) {
 		}
 		p.trust()
 	}
-	for p.awaitTick(c, tick, nil) && c.Awaited() > 0 {
+	for p.awaitTick(c, tick, nil) {
+		if c.Awaited() == 0 {
+			return
+		}
 	}
 }
 
