@@ -17,7 +17,7 @@ import (
 // How long a node waits for others.
 const (
 	dialTimeout    = time.Second            // to open a connection; the lookup of a name can outlast it, see package dial
-	pingInterval   = 500 * time.Millisecond // after so long without a message in one direction, a connection is pinged
+	pingInterval   = 500 * time.Millisecond // between a reply and the next ping, at least
 	reconnectWait  = 500 * time.Millisecond // how long AppendEntries and Call wait for a lost connection
 	appendTimeout  = 5 * time.Second        // for AppendEntries in all
 	voteTimeout    = 2 * appendTimeout      // a vote takes two syncs, and an append one

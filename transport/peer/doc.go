@@ -23,6 +23,8 @@
 // If the node has certificates, connections use TLS, and a certificate speaks for one node. Each
 // side compares it with the introduction of the other one. See proof.go.
 //
+// Pings keep each connection alive, and measure its round trip and its loss. See measure.go.
+//
 // # Frames
 //
 // After the handshake a connection carries frames. Integers are little-endian:

@@ -20,7 +20,7 @@ const (
 	kindReply      kind = 3  // a request's answer
 	kindRefused    kind = 4  // a request that was not looked at; payload: why
 	kindFailed     kind = 5  // a request that ended in an error; payload: its text
-	kindPing       kind = 6  // answered by an empty reply
+	kindPing       kind = 6  // its payload is ignored; the reply has linkgauge.Counters, or nothing
 	kindCall       kind = 7  // payload: time left in ms, request
 	kindAppend     kind = 8  // a raft.AppendEntriesRequest
 	kindVote       kind = 9  // a raft.RequestVoteRequest

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/transport/linkgauge"
 )
 
 // Pauses between attempts to connect: first 5–12 ms, then twice as long each time, at
@@ -33,6 +34,7 @@ type link struct {
 	node     string
 	presence presence
 	origin   origin
+	gauge    linkgauge.Gauge
 	quiet    uint64 // the number of the quiet connection, or 0; guarded by net.mu
 	// called gets a signal when the node opens a connection. It is back then, so the link need not pause.
 	called tasks.Signal
@@ -157,6 +159,7 @@ func (n *Network) open(ctx context.Context, node, addr string, p purpose) (*stre
 		return nil, fmt.Errorf("dialling node %q: %w", node, err)
 	}
 	s := newStream(n.clientEnd(conn), n.cfg.silenceTimeout)
+	s.traffic = &n.traffic
 	s.dialled = addr
 	if err := n.track(s); err != nil {
 		return nil, err

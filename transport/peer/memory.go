@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"syscall"
@@ -11,7 +12,7 @@ import (
 )
 
 // Fabric is a network in memory for simulations. [Network] runs on it as on TCP, also under
-// testing/synctest. Connections between nodes can be cut, healed and reset.
+// testing/synctest. Connections between nodes can be cut, healed and reset. A node's line can be slow, narrow or lossy, see memory_line.go.
 //
 // A cut loses all packets: writes succeed until the buffer of the sender is full, nothing arrives,
 // dialling hangs, and nobody gets an error. If the connection still lives when the cut is healed,
@@ -23,6 +24,8 @@ type Fabric struct {
 	faults     map[route]fault
 	delay      time.Duration            // one way
 	nodeDelays map[string]time.Duration // one way, on top of delay
+	lines      map[string]*line         // of the nodes whose line is or was bad
+	dice       *rand.Rand               // for losses
 	changed    chan struct{}            // closed, and replaced, when listeners or faults change
 }
 
@@ -45,6 +48,8 @@ func NewFabric() *Fabric {
 		conns:      make(map[*memoryConn]struct{}),
 		faults:     make(map[route]fault),
 		nodeDelays: make(map[string]time.Duration),
+		lines:      make(map[string]*line),
+		dice:       rand.New(rand.NewPCG(1, 1)),
 		changed:    make(chan struct{}),
 	}
 }
@@ -108,11 +113,12 @@ func (f *Fabric) Isolate(node string) {
 // Heal undoes Cut, CutOneWay and Refuse between two nodes.
 func (f *Fabric) Heal(a, b string) { f.set(noFault, route{a, b}, route{b, a}) }
 
-// HealAll undoes all cuts and refusals.
+// HealAll undoes all cuts, refusals, losses and limits. Delays stay.
 func (f *Fabric) HealAll() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.faults)
+	clear(f.lines)
 	f.changeLocked()
 }
 

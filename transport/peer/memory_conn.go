@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/ringraft/ringraft/transport/linkgauge"
 )
 
 // memoryBuffer is how many bytes a sender may write before the receiver takes them.
@@ -23,6 +25,8 @@ type memoryPipe struct {
 	ended    bool       // the sender has closed
 	unread   bool       // the receiver has closed
 	reset    bool
+	arrival  time.Time // of the last byte in flight
+	counters linkgauge.Counters
 }
 
 func newMemoryPipe(f *Fabric, r route) *memoryPipe {
@@ -31,16 +35,17 @@ func newMemoryPipe(f *Fabric, r route) *memoryPipe {
 
 func (p *memoryPipe) openLocked() bool { return p.fabric.faults[p.route] != cutOff }
 
-// sendLocked adds bytes, which arrive after the fabric's delay.
+// sendLocked adds bytes. They arrive after all earlier ones, and after the time that the fabric needs for them.
 func (p *memoryPipe) sendLocked(b []byte) {
 	p.sent = append(p.sent, b...)
-	delay := p.fabric.delay + p.fabric.nodeDelays[p.route.from] + p.fabric.nodeDelays[p.route.to]
-	if delay == 0 {
+	delay := max(p.fabric.carryLocked(p.route, len(b), &p.counters), time.Until(p.arrival))
+	if delay <= 0 {
 		p.wake.Broadcast()
 		return
 	}
 	size := len(b)
 	p.inFlight += size
+	p.arrival = time.Now().Add(delay)
 	time.AfterFunc(delay, func() {
 		p.fabric.mu.Lock()
 		defer p.fabric.mu.Unlock()
@@ -156,6 +161,13 @@ func (c *memoryConn) closeLocked() {
 func (c *memoryConn) wakeLocked() {
 	c.in.wake.Broadcast()
 	c.out.wake.Broadcast()
+}
+
+// Counters implements linkgauge.Simulated.
+func (c *memoryConn) Counters() linkgauge.Counters {
+	c.fabric.mu.Lock()
+	defer c.fabric.mu.Unlock()
+	return c.out.counters
 }
 
 func (c *memoryConn) LocalAddr() net.Addr  { return memoryAddr(c.out.route.from) }

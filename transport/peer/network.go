@@ -57,6 +57,7 @@ type Network struct {
 	room      *room
 	process   uint64 // the number of this one, never 0
 	processes processes
+	traffic   traffic
 
 	calls    chan struct{}  // a token per running call
 	workers  *tasks.Workers // handle the calls

@@ -28,8 +28,10 @@ type outbound struct {
 	out    *outbox
 	beats  heartbeats
 
+	measuring chan struct{} // a token while a ping for the gauge is under way
+
 	mu      sync.Mutex
-	lastID  uint64 // of requests; 0 stays free for pings
+	lastID  uint64 // of requests; 0 stays free for pings that nobody waits for
 	waiting map[uint64]chan<- answer
 	err     error // why it ended
 }
@@ -47,6 +49,8 @@ func newOutbound(l *link, s *stream) *outbound {
 		out:     newOutbox(l.net.cfg.maxPending, request),
 		beats:   heartbeats{kick: tasks.NewSignal()},
 		waiting: make(map[uint64]chan<- answer),
+
+		measuring: make(chan struct{}, 1),
 	}
 }
 
@@ -85,16 +89,16 @@ func (c *outbound) end(err error) {
 	c.link.net.drop(c.stream)
 }
 
-// ping keeps a quiet connection alive, and notices when it is dead. Each end closes a connection
-// on which nothing arrives, so one quiet direction is enough for a ping.
+// ping measures the link, and keeps the connection alive: each end closes a connection on which nothing arrives.
 func (c *outbound) ping(ctx context.Context) {
+	c.link.gauge.Reconnect()
 	for tasks.Pause(ctx, min(c.link.net.cfg.untilRound(pingInterval), pingInterval*3/2)) {
-		if !c.stream.wrote.Swap(false) || c.stream.quiet() >= pingInterval/2 {
-			c.out.post(kindPing, 0, nil)
+		if c.stream.member {
+			c.measure(ctx)
+			continue
 		}
-		if !c.stream.member {
-			c.leaveStranger()
-		}
+		c.out.post(kindPing, 0, nil)
+		c.leaveStranger()
 	}
 }
 

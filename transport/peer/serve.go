@@ -47,6 +47,7 @@ func (n *Network) accept() {
 // serve owns an accepted connection, from the handshake to its end.
 func (n *Network) serve(conn net.Conn) {
 	s := newStream(n.serverEnd(conn), n.cfg.silenceTimeout)
+	s.traffic = &n.traffic
 	if n.track(s) != nil {
 		return // the Network is closed, and with it the connection
 	}
@@ -180,7 +181,7 @@ func (c *inbound) take(f frame) error {
 		refusal = errNoRoom
 	case f.kind == kindPing:
 		c.net.room.free(f.held)
-		return c.out.post(kindReply, f.id, nil)
+		return c.out.post(kindReply, f.id, c.stream.counters().AppendTo)
 	case f.kind == kindBeats:
 		return c.beats(f)
 	case f.kind == kindCall:

@@ -33,14 +33,17 @@ type stream struct {
 	opened   time.Time
 	heard    atomic.Int64    // ns after opened at which something last arrived
 	expired  atomic.Int32    // waits of Read since then
-	wrote    atomic.Bool     // since outbound.ping last looked
+	traffic  *traffic        // never nil; set before it is shared
 	ownQuiet atomic.Bool     // this node has opened it as a quiet connection
 	life     context.Context // ends at Close
 	end      context.CancelFunc
 }
 
+// traffic counts the bytes of some streams.
+type traffic struct{ sent, received atomic.Int64 }
+
 func newStream(c net.Conn, patience time.Duration) *stream {
-	s := &stream{Conn: c, socket: secured.NewSocket(c), patience: patience, opened: time.Now()}
+	s := &stream{Conn: c, socket: secured.NewSocket(c), patience: patience, opened: time.Now(), traffic: new(traffic)}
 	s.reader = bufio.NewReader(s)
 	s.life, s.end = context.WithCancel(context.Background())
 	return s
@@ -66,6 +69,7 @@ func (s *stream) Read(b []byte) (n int, err error) {
 		if n > 0 {
 			s.heard.Store(int64(time.Since(s.opened)))
 			s.expired.Store(0)
+			s.traffic.received.Add(int64(n))
 		}
 		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 			break
@@ -76,7 +80,7 @@ func (s *stream) Read(b []byte) (n int, err error) {
 }
 
 func (s *stream) Write(b []byte) (int, error) {
-	s.wrote.Store(true)
+	s.traffic.sent.Add(int64(len(b)))
 	written := 0
 	if _, tls := s.Conn.(*secured.Secured); !tls {
 		written = s.socket.WriteNow(b[:min(len(b), writePiece)]) // usually all, and it needs no deadline

@@ -70,6 +70,10 @@ type NodeStatus struct {
 	DataInMemory bool `codec:"data_in_memory,omitempty"`
 	// Polled says that, since its start, a client has sent a pop that does not block, and that is final from feature level 61 on.
 	Polled bool `codec:"polled,omitempty"`
+
+	// Links has the [Link.Notable] ones. A node that is asked for its own status alone adds all others.
+	Links   []Link  `codec:"links,omitempty"`
+	Fitness Fitness `codec:"fitness,omitempty"`
 }
 
 // ClockStatus compares the clocks, in ms. Differences under 2 s count as 0. See docs/decisions/0108-cluster-time.md.
@@ -165,6 +169,8 @@ type ReplicaStatus struct {
 	Waking        bool   `codec:"waking,omitempty"`
 	Stored        uint64 `codec:"stored,omitempty"`
 	SnapshotBytes int64  `codec:"snapshot_bytes,omitempty"`
+	// CloseFrom is the index that a follower needs to be close behind in bytes. Only a leader tells it.
+	CloseFrom uint64 `codec:"close_from,omitempty"`
 	// Stalled says that it leads, and that its entries have waited for a commit for seconds.
 	Stalled bool `codec:"stalled,omitempty"`
 	// SnapshotDamaged says that it could not restart, or fill another replica, until it has written a new snapshot.
