@@ -59,6 +59,8 @@ const (
 	ClockStepped EventKind = "clock-stepped" // by the duration in Value
 
 	RoleChanged EventKind = "role-changed" // of a replica, or else of a node: Value is witness or data
+
+	HandedOver EventKind = "handed-over" // the leaderships of From, to a fitter node
 )
 
 // String returns a sentence.
@@ -112,6 +114,8 @@ func (e Event) String() string {
 			return e.Node + " is a " + e.Value + " node now"
 		}
 		return e.GroupChange.String()
+	case HandedOver:
+		text = e.From + " has handed its leadership to " + e.To
 	case NodeLost:
 		text = e.Node + " is declared lost"
 	case ChangeGivenUp:

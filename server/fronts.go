@@ -48,7 +48,7 @@ func (n *Node) openFronts() error {
 		{"Redis", func(l net.Listener) (front, error) {
 			redis, err := resp.NewServer(resp.ServerConfig{
 				Listener: l, Cluster: n.caller, Node: n.redisNode(), Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Version: Version(), Read: n.cfg.RedisRead,
-				Settings: n.nodeSettings(), KeepAlive: n.keepAlive, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
+				Settings: n.nodeSettings(), KeepAlive: n.keepAlive, Priority: &n.priority, MaxWait: n.cfg.RedisMaxWait, OrderByKey: n.cfg.RedisOrder == "key", Replicas: n.shard.Replicas(), Standalone: n.cfg.standalone(),
 				Observer: n.observer(), Stopper: stopper{n}, RedisServer: n.plannedFront(), Polled: func() { n.polled.Store(true) },
 				ClusterListeners: n.clusterListeners,
 			})

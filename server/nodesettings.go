@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 )
 
 // nodeSettings are the settings that CONFIG SET changes on one node. Its value holds until somebody edits the flag or the directive.
@@ -28,6 +29,9 @@ func (c *Config) givenSettings() map[string]int64 {
 	if c.TCPKeepAlive != 0 {
 		given[stream.KeepAliveSetting] = int64(max(c.TCPKeepAlive, 0) / time.Second)
 	}
+	if priority, named, _ := c.givenPriority(); named { // it has been checked
+		given[clusterop.PrioritySetting] = priority
+	}
 	if c.plan != nil {
 		maps.Copy(given, c.plan.NodeSettings)
 	}
@@ -47,6 +51,11 @@ func (n *Node) applyNodeSettings() {
 	seconds, found := settings.Load(stream.KeepAliveSetting)
 	if found {
 		n.keepAlive.SetSeconds(seconds)
+	}
+	n.priority.Save = func(priority int64) error { return settings.Save(clusterop.PrioritySetting, priority) }
+	priority, found := settings.Load(clusterop.PrioritySetting)
+	if found {
+		n.priority.Use(priority)
 	}
 }
 

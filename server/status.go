@@ -80,3 +80,11 @@ func (n *Node) countRequests(s *clusterop.NodeStatus) {
 	}
 	s.Requests, s.Durations = durations.Powers(), durations
 }
+
+// clientTraffic counts Redis clients, since only they all follow the leader.
+func (n *Node) clientTraffic() (sent, received int64) {
+	if !n.opened.Load() || n.redis == nil {
+		return 0, 0
+	}
+	return n.redis.Traffic()
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -22,11 +23,19 @@ import (
 // Raft instances hear nothing. n3 leads the meta group.
 type oneWayPeers struct {
 	consensus.Network // without any other node
+	unmeasured
 
 	proposed []meta.Command
 	asked    []string
 	done     func()
 }
+
+// unmeasured links have no figures.
+type unmeasured struct{}
+
+func (unmeasured) Link(node string) clusterop.Link           { return clusterop.Link{To: node} }
+func (unmeasured) Test(context.Context, string, int64) int64 { return 0 }
+func (unmeasured) Traffic() (sent, received int64)           { return 0, 0 }
 
 func (p *oneWayPeers) CallAt(context.Context, string, []byte) ([]byte, error) {
 	return nil, errors.New("nobody is there")

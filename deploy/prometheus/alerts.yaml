@@ -19,7 +19,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A group has no majority and takes no writes
-          description: Most nodes of a group do not answer; start them again. If their data is lost, see `ringraft cluster recover`.
+          description: Most nodes of a group do not answer; start them again. If they run, `ringraft cluster network` shows the broken links. `ringraft cluster health` says what to do.
       - alert: RingraftNoLeader
         expr: max(ringraft_problems{kind="no_leader"}) > 0
         for: 30s
@@ -146,7 +146,35 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A node does not answer
-          description: Some nodes do not answer; start them again. After some minutes, other nodes get their replicas.
+          description: Some nodes do not answer; start them again. If they run, check the network. After some minutes, other nodes get their replicas.
+      - alert: RingraftBrokenLink
+        expr: max(ringraft_problems{kind="broken_link"}) > 0
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: Nodes cannot reach each other
+          description: "`ringraft cluster network` names the links; these nodes run, so check the network and the firewalls between them, and stop no node."
+      - alert: RingraftBlockedPort
+        expr: max(ringraft_problems{kind="blocked_port"}) > 0
+        for: 15s
+        labels: {severity: warning}
+        annotations:
+          summary: A port for clients is blocked
+          description: "`ringraft cluster health` names the node and the port. Meanwhile, clients are sent to other nodes; check its firewall."
+      - alert: RingraftLossyNode
+        expr: max(ringraft_problems{kind="lossy_node"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A node loses packets
+          description: "`ringraft cluster health` names the node. The other nodes lead until that has ended; check its network."
+      - alert: RingraftLossyLink
+        expr: max(ringraft_problems{kind="lossy_link"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A link between nodes loses packets
+          description: "`ringraft cluster network` names the nodes; check the network between them."
       - alert: RingraftClocksDiffer
         expr: max(ringraft_problems{kind="clocks_differ"}) > 0
         for: 1m

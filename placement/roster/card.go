@@ -22,6 +22,12 @@ type Card struct {
 	Leads   []Claim   `codec:"leads,omitempty"`
 	Listens bool      `codec:"listens,omitempty"` // it wants Figures
 	Figures []Figures `codec:"figures,omitempty"` // of the groups that it leads, if the receiver listens
+	Links   *Links    `codec:"links,omitempty"`   // nil from a node of release 1.5
+}
+
+// saysTheSame compares all that a view depends on.
+func (c *Card) saysTheSame(other *Card) bool {
+	return c.Member.equal(other.Member) && slices.Equal(c.Leads, other.Leads) && c.Links.equal(other.Links)
 }
 
 // Member is a node as Redis clients find it.
@@ -29,14 +35,25 @@ type Member struct {
 	Redis        string `codec:"redis,omitempty"`         // host:port, or ""
 	RedisCluster string `codec:"redis_cluster,omitempty"` // the same, of its cluster port
 	Ready        bool   `codec:"ready,omitempty"`         // it is neither starting nor stopping
-	Down         bool   `codec:"-"`                       // this node does not reach it
+
+	Fitness clusterop.Fitness `codec:"fitness,omitempty"`
 
 	Ports portrange.Table `codec:"ports,omitempty"` // of the range that begins at RedisCluster
+
+	Reach `codec:"-"`
+}
+
+// Reach says who reaches a node. A roster concludes it from all cards.
+type Reach struct {
+	Down    bool              // this node does not reach it
+	Running bool              // this node reaches it, or another one does
+	CutOff  bool              // its link to or from a leader is broken, so it cannot serve all keys
+	Blocked [portKinds]string // by Port: why other nodes no longer reach it, or ""
 }
 
 func (m Member) equal(other Member) bool {
 	sameAddresses := m.Redis == other.Redis && m.RedisCluster == other.RedisCluster && slices.Equal(m.Ports, other.Ports)
-	return sameAddresses && m.Ready == other.Ready && m.Down == other.Down
+	return sameAddresses && m.Ready == other.Ready && m.Fitness == other.Fitness && m.Reach == other.Reach
 }
 
 // Claim says that a node leads a group.

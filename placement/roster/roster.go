@@ -27,6 +27,8 @@ type Config struct {
 	Reachable func(node string) bool
 	// Describe returns this node, and the leaders that its replicas know, in a fixed order.
 	Describe func() (Member, []Claim)
+	// Probes returns the state of the ports that this node probes, in a fixed order.
+	Probes func() []Probe
 	// Measure returns the figures of the groups that this node leads, in a fixed order.
 	Measure func() []Figures
 	// Exchange calls [Roster.Handle] of another node, with a time limit.
@@ -57,6 +59,7 @@ type peer struct {
 	card    *Card // its newest one, or nil
 	sent    *Card // the last one that it has got, or nil if that is uncertain
 	dialled bool  // the network connects to a node only after the first call
+	failed  bool  // some call has
 	calling bool
 	skipped bool // a round has passed during the call
 	// doubtful asks for another call, whatever was sent. After a failed one, the node may take its reply for delivered. And the cards of
@@ -67,7 +70,7 @@ type peer struct {
 // New returns an empty roster, whose work ends with ctx.
 func New(ctx context.Context, cfg Config) *Roster {
 	r := &Roster{
-		cfg: cfg, ctx: ctx, news: tasks.NewSignal(), own: Card{Start: rand.Uint64() | 1},
+		cfg: cfg, ctx: ctx, news: tasks.NewSignal(), own: Card{Start: rand.Uint64() | 1, Links: new(Links)},
 		peers: map[string]*peer{}, changed: make(chan struct{}), reigns: map[uint64]*reign{},
 	}
 	r.view.Store(&View{Leaders: map[uint64]Leader{}, Changed: r.changed})
@@ -185,6 +188,10 @@ func (r *Roster) Refresh() {
 		maps.DeleteFunc(r.peers, func(node string, _ *peer) bool { return !slices.Contains(others, node) })
 		changed = true
 	}
+	if links := r.ownLinksLocked(); !links.equal(r.own.Links) {
+		r.own.Links = links
+		changed = true
+	}
 	if changed {
 		r.publishLocked()
 	}
@@ -218,6 +225,7 @@ func (r *Roster) exchange(node string, own Card) {
 	p.doubtful = p.doubtful || err != nil
 	if err != nil {
 		p.sent = nil
+		p.failed = true
 	} else if p.skipped {
 		r.Notify()
 	}
@@ -250,7 +258,12 @@ func (r *Roster) receiveLocked(p *peer, card Card) {
 	}
 	p.card = &card
 	r.interest.wake()
-	if last == nil || !card.Member.equal(last.Member) || !slices.Equal(card.Leads, last.Leads) {
+	wasDown := last == nil || last.Member.Down
+	if wasDown {
+		r.own.Links = r.ownLinksLocked()
+		r.Notify()
+	}
+	if wasDown || !card.saysTheSame(last) {
 		r.publishLocked()
 	}
 }
@@ -265,7 +278,7 @@ func (p *peer) hasRole(card Card) bool {
 	if p.sent == nil || p.doubtful || !p.isUp() {
 		return false
 	}
-	return card.Member.equal(p.sent.Member) && slices.Equal(card.Leads, p.sent.Leads) && card.Listens == p.sent.Listens
+	return card.saysTheSame(p.sent) && card.Listens == p.sent.Listens
 }
 
 func (p *peer) isUp() bool { return p.card != nil && !p.card.Member.Down }

@@ -58,6 +58,7 @@ func (n *network) startLocked(id string) {
 		Self:       id,
 		Others:     func() []string { return slices.DeleteFunc(slices.Clone(nodes), func(s string) bool { return s == id }) },
 		UntilRound: func() time.Duration { return time.Second },
+		Probes:     func() []Probe { return nil },
 		Reachable: func(node string) (up bool) {
 			n.locked(func() { up = n.down != node && n.down != id })
 			return up
@@ -197,6 +198,7 @@ func TestManyListenersTakeTurns(t *testing.T) {
 	r := New(t.Context(), Config{
 		Self: "leader", Others: func() []string { return others }, Reachable: func(string) bool { return true },
 		Describe: func() (Member, []Claim) { return Member{}, nil },
+		Probes:   func() []Probe { return nil },
 		Measure:  func() []Figures { return []Figures{{Keys: keys}} },
 		Exchange: func(context.Context, string, Card) (Card, error) { return listener, nil },
 	})

@@ -63,6 +63,9 @@ func (r *Roster) publishLocked() {
 		}
 	}
 	next.addClaims(r.witnessed)
+	reports := r.reportsLocked()
+	next.markCuts(r.cfg.Self, reports)
+	next.markBlocked(reports)
 	if maps.EqualFunc(next.Members, old.Members, Member.equal) && maps.Equal(next.Leaders, old.Leaders) {
 		return
 	}

@@ -63,6 +63,7 @@ func appliedRows() []row {
 		apply("min-replicas-to-write min-slaves-to-write", "it counts the other nodes that this one reaches. A single node then takes no writes, as a Redis without replicas",
 			field(between(0, math.MaxInt32), func(c *Config) *int { return &c.MinReplicas })),
 		apply("timeout", "", nodeSetting("timeout", between(0, math.MaxInt32))),
+		apply("replica-priority slave-priority", "it [says where leaders belong](nodes.md#where-leaders-belong), also without a failover", nodeSetting("replica-priority", between(0, math.MaxInt32))),
 		apply("tcp-keepalive", "it [applies to all client ports](settings.md#idle-connections), and its default is 60", nodeSetting("tcp-keepalive", between(0, math.MaxInt32))),
 		apply("slowlog-log-slower-than commandlog-execution-slower-than", "", nodeSetting("slowlog-log-slower-than", between(-1, math.MaxInt))),
 		apply("slowlog-max-len commandlog-slow-execution-max-len", "a length over the node's limit is lowered", nodeSetting("slowlog-max-len", slowLogLength)),

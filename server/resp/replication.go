@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/placement/priority"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/pipeline"
 	"github.com/ringraft/ringraft/server/resp/internal/replication"
@@ -54,6 +55,7 @@ type roles struct {
 	cluster     *caller.Caller
 	monitor     *replication.Monitor
 	progress    progress
+	priority    *priority.Setting
 	plainRole   func(*session.Session) replication.Role // remembers its answer, so that a promotion can disconnect the client
 	clusterView func(*session.Session) *topology.View   // only for clients of the cluster port
 }
@@ -113,7 +115,7 @@ func role(c *conn, _ command.Request, r *wire.Reply) error {
 // info returns the lines of INFO replication.
 func (r *roles) info(client *session.Session) []string {
 	own := fmt.Sprintf("ringraft_replicas_that_acknowledge:%d", r.copies(client).Acknowledging())
-	return append(r.status(client.Time.Connection(), client).Info(), own)
+	return append(r.status(client.Time.Connection(), client).Info(r.priority.Get()), own)
 }
 
 // wait is WAIT replicas timeout.

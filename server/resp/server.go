@@ -21,6 +21,7 @@ import (
 	"github.com/ringraft/ringraft/internal/sys/defaults"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/internal/sys/usage"
+	"github.com/ringraft/ringraft/placement/priority"
 	"github.com/ringraft/ringraft/placement/roster"
 	"github.com/ringraft/ringraft/server/redisconf"
 	"github.com/ringraft/ringraft/server/resp/internal/admin"
@@ -87,6 +88,8 @@ type ServerConfig struct {
 	Settings SettingStore
 	// KeepAlive has made the listeners, and CONFIG SET changes it. With nil, that has no effect.
 	KeepAlive *stream.KeepAlive
+	// Priority is the replica-priority of Node, and CONFIG SET changes it. With nil, that has no effect.
+	Priority *priority.Setting
 	// Stopper begins to stop the node, for SHUTDOWN. It must not block. With nil, SHUTDOWN fails.
 	Stopper interface{ Stop() }
 
@@ -122,6 +125,7 @@ func (cfg ServerConfig) withDefaults() (ServerConfig, error) {
 		cfg.Places = stream.NewPlaces(4096, cfg.Logger)
 	}
 	cfg.KeepAlive = cmp.Or(cfg.KeepAlive, stream.NewKeepAlive())
+	cfg.Priority = cmp.Or(cfg.Priority, new(priority.Setting))
 	if cfg.Observer == nil {
 		cfg.Observer = soleMaster(cfg.Node.ID())
 	}
@@ -266,7 +270,8 @@ func (s *Server) connectRoles() {
 		PlainClients: ports{s.plain}.failoverClients, ClusterClients: s.cluster.failoverClients,
 	})
 	s.roles = roles{
-		node: cfg.Node, cluster: cfg.Cluster, monitor: monitor, progress: cfg.Replicas,
+		priority: cfg.Priority,
+		node:     cfg.Node, cluster: cfg.Cluster, monitor: monitor, progress: cfg.Replicas,
 		plainRole:   s.failover.ReportRole,
 		clusterView: func(client *session.Session) *topology.View { return s.cluster[client.PortIndex].view() },
 	}
@@ -287,7 +292,7 @@ func (s *Server) connectAdmin() {
 	cfg := &s.cfg
 	s.admin = admin.NewServer(admin.Config{
 		Node: cfg.Node, Cluster: cfg.Cluster, Version: cfg.Version, Standalone: cfg.Standalone,
-		Users: cfg.Users, Requests: cfg.Requests, Places: cfg.Places, Settings: cfg.Settings, KeepAlive: cfg.KeepAlive,
+		Users: cfg.Users, Requests: cfg.Requests, Places: cfg.Places, Settings: cfg.Settings, KeepAlive: cfg.KeepAlive, Priority: cfg.Priority,
 		Catalog: s.catalog, Stats: &s.stats, Broker: s.hub, Tracked: s.tracked, CountKeys: s.handlers.RecentCounts,
 		Clients: s.adminClients, Connections: s.Clients, Census: &s.census, Memory: cfg.Memory,
 		StatusOf: s.statusOf, Replication: s.roles.info,
@@ -394,6 +399,9 @@ func (s *Server) LimitRefusals() int64 { return s.stats.Refusals.Total.Load() }
 
 // OrderedCommands returns how many commands have taken further commits to keep the order of their pipeline over several groups.
 func (s *Server) OrderedCommands() int64 { return s.stats.OrderedCommands.Load() }
+
+// Traffic returns how many bytes the server has sent to clients, and received from them. CONFIG RESETSTAT resets both.
+func (s *Server) Traffic() (sent, received int64) { return s.stats.Output.Load(), s.stats.Input.Load() }
 
 func (s *Server) logRefusal(text string) {
 	if s.refusals.Allow() {

@@ -9,8 +9,8 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
 
-// Remedy returns the advice for groups without a majority.
-func Remedy(groups ...uint64) string {
+// remedy returns the advice for groups without a majority.
+func remedy(groups ...uint64) string {
 	if slices.Contains(groups, meta.Group) {
 		return "if the data is lost for good, stop all nodes, and run ringraft recover on a survivor"
 	}

@@ -24,6 +24,7 @@ const (
 // Health is the state of a cluster, from [Diagnose].
 type Health struct {
 	Problems      []Problem // the worst first
+	Notices       []string  // sentences that do not change the state
 	nodes, groups int
 	witnesses     int
 	single        bool                         // see unreplicated
@@ -87,7 +88,7 @@ func newDiagnosis(m placement.Map, answers []clusterop.NodeStatus) *diagnosis {
 
 // Diagnose finds out what is wrong with a cluster, from the status of its nodes. If a node is
 // missing in answers, it was not asked. Then Diagnose does not judge it, nor the groups in which it
-// votes. If a node was asked and did not answer, it is down.
+// votes. A node is down if nobody has got its answer.
 func Diagnose(m placement.Map, answers []clusterop.NodeStatus) Health {
 	d := newDiagnosis(m, answers)
 	silent := map[string]clusterop.Silence{}
@@ -131,8 +132,14 @@ func Diagnose(m placement.Map, answers []clusterop.NodeStatus) Health {
 	machines := d.checkMachines(m)
 	clocks := d.checkClocks(m, answers)
 	archive := d.checkArchive(answers)
+	d.checkLinks(m)
+	for i, p := range d.found {
+		if p.Cause == Silent || p.Cause == NoMajority {
+			d.explainSilence(&d.found[i])
+		}
+	}
 	slices.SortStableFunc(d.found, func(a, b Problem) int { return cmp.Compare(a.Cause.rank(), b.Cause.rank()) })
-	h := Health{Problems: d.found, nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent, machines: machines, clocks: clocks, archive: archive}
+	h := Health{Problems: d.found, Notices: d.notices(m), nodes: len(m.Nodes), groups: len(m.Groups), single: unreplicated(m), silent: silent, machines: machines, clocks: clocks, archive: archive}
 	for _, n := range m.Nodes {
 		if n.Witness {
 			h.witnesses++
@@ -223,9 +230,10 @@ func (d *diagnosis) leader(group uint64) (leader clusterop.ReplicaStatus) {
 	return leader
 }
 
-// follows reports whether a replica is the leader, or hears from it and is close behind.
+// follows reports whether a replica is the leader, or hears from it and is close behind, in entries and in bytes.
 func follows(r, leader clusterop.ReplicaStatus) bool {
-	return (r.Role == RoleLeader || r.Role == RoleFollower) && !r.Dormant && r.Term >= leader.Term && position(r)+CloseBehind >= leader.Commit
+	return (r.Role == RoleLeader || r.Role == RoleFollower) && !r.Dormant && r.Term >= leader.Term && position(r)+CloseBehind >= leader.Commit &&
+		position(r) >= leader.CloseFrom
 }
 
 // voters returns how many replicas of a group vote. The cluster map can be ahead of the leader in that.
@@ -252,6 +260,7 @@ func unreplicated(m placement.Map) bool {
 
 // checkNode checks what the status of a single node shows.
 func (d *diagnosis) checkNode(s clusterop.NodeStatus) {
+	d.checkFitness(s)
 	if s.LostWrites {
 		d.add(LostWrites, noGroup, s.Node)
 	}

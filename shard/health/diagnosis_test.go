@@ -38,16 +38,15 @@ func healthyCluster(t *testing.T) (placement.Map, []clusterop.NodeStatus) {
 // status and in errors.
 func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 	t.Parallel()
-	down := func(s *clusterop.NodeStatus) { *s = clusterop.NodeStatus{Node: s.Node, State: StateDown} }
 	for name, test := range map[string]struct {
 		change func(nodes []clusterop.NodeStatus)
 		want   []string
 	}{
 		"all is well": {func([]clusterop.NodeStatus) {}, []string{"healthy: 3 nodes, 2 groups"}},
-		"two nodes are down": {func(n []clusterop.NodeStatus) { down(&n[1]); down(&n[2]) }, []string{
+		"two nodes are down": {func(n []clusterop.NodeStatus) { stop(n, 1); stop(n, 2) }, []string{
 			"unavailable: groups 1, 2 and meta have no majority: n2 and n3 do not answer; start them again",
 		}},
-		"one node is down": {func(n []clusterop.NodeStatus) { down(&n[1]) }, []string{
+		"one node is down": {func(n []clusterop.NodeStatus) { stop(n, 1) }, []string{
 			"degraded: n2 does not answer; start it again",
 		}},
 		"a group elects": {func(n []clusterop.NodeStatus) { n[0].Replicas[2].Role = consensus.Candidate }, []string{
@@ -84,7 +83,7 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		}},
 		"with that, another node is one too many": {func(n []clusterop.NodeStatus) {
 			n[2].Replicas[1].Role = RoleQuarantined
-			down(&n[1])
+			stop(n, 1)
 		}, []string{
 			"unavailable: group 1 has no majority: n2 does not answer; start it again",
 			"group 1 has a replica in quarantine on n3: keep the other nodes running",
@@ -101,7 +100,7 @@ func TestDiagnosisSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"a certificate ends soon": {func(n []clusterop.NodeStatus) { n[1].BadCertificate = true }, []string{
 			"degraded: the certificate of n2 has expired or expires soon: issue a new one with ringraft cert node, and copy it there",
 		}},
-		"a node is down because of its certificate": {func(n []clusterop.NodeStatus) { down(&n[1]); n[1].BadCertificate = true }, []string{
+		"a node is down because of its certificate": {func(n []clusterop.NodeStatus) { stop(n, 1); n[1].BadCertificate = true }, []string{
 			"degraded: the certificate of n2 has expired or expires soon: issue a new one",
 		}},
 		"clients open many connections": {func(n []clusterop.NodeStatus) { n[2].Clients = clusterop.Usage{Used: 81, Limit: 100} }, []string{

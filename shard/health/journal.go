@@ -3,7 +3,6 @@ package health
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 )
 
@@ -56,15 +55,15 @@ func (j *journal) note(problems []Problem, now time.Time) {
 	}
 }
 
-// logs reports whether this node logs a problem. If a problem concerns a single node, only that
-// node logs it. Failed writes, quarantines and certificates are logged
+// logs reports whether this node logs a problem. If a problem concerns a single node or a link, only those
+// nodes log it. Failed writes, quarantines and certificates are logged
 // elsewhere.
 func (j *journal) logs(p Problem) bool {
 	switch p.Cause {
 	case DiskFails, Quarantine, BadCertificate:
 		return false
-	case DiskFull, DiskSlow, NoSpace, Behind, RecordMemory, ClientMemory, ManyClients, HotKey:
-		return slices.Contains(p.Nodes, j.self)
+	case DiskFull, DiskSlow, NoSpace, Behind, RecordMemory, ClientMemory, ManyClients, HotKey, BrokenLink, LossyLink, LossyNode, BlockedPort:
+		return p.involves(j.self)
 	}
 	return true
 }

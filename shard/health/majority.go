@@ -18,6 +18,7 @@ type MajorityWatch struct {
 	Map         func() *placement.Map
 	Led         func(group uint64) bool // whether a leader is known
 	Reachable   func(node string) bool
+	Refused     func(node string) bool // whether its host says that nothing listens there
 	Quarantined func(node string, group uint64) bool
 	// Patience is how many checks in a row a group may fail. StartPatience is how many pass before any group is lost, because nodes that
 	// start together need time to connect.
@@ -87,5 +88,7 @@ func (w *MajorityWatch) Refusal(group uint64) *op.Error {
 		return nil
 	}
 	slices.Sort(silent)
-	return &op.Error{Kind: op.KindUnavailable, Epoch: m.Epoch, Message: Problem{NoMajority, []uint64{group}, silent}.String()}
+	mayRun := slices.ContainsFunc(silent, func(node string) bool { return !w.Refused(node) })
+	problem := Problem{Cause: NoMajority, Groups: []uint64{group}, Nodes: silent, MayRun: mayRun}
+	return &op.Error{Kind: op.KindUnavailable, Epoch: m.Epoch, Message: problem.String()}
 }

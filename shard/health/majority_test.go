@@ -22,6 +22,7 @@ func TestGroupIsLostOnlyAfterAnElection(t *testing.T) {
 		Map:         func() *placement.Map { return m },
 		Led:         func(uint64) bool { return now.led },
 		Reachable:   func(node string) bool { return !slices.Contains(now.down, node) },
+		Refused:     func(string) bool { return true },
 		Quarantined: func(node string, _ uint64) bool { return slices.Contains(now.quarantined, node) },
 	}
 	two := []string{"n1", "n2"}

@@ -163,5 +163,10 @@ func (c *StopCheck) look(ctx context.Context) ([]clusterop.NodeStatus, error) {
 	if len(away) > 0 {
 		cause = ", since " + names(away) + plural(len(away), " is", " are") + " stopping or down"
 	}
+	for _, p := range Diagnose(*c.Map(), answers).Problems {
+		if cause == "" && p.Cause == BrokenLink {
+			cause = ", since " + p.linkFact()
+		}
+	}
 	return answers, op.Unavailable("%s must not stop: %s would have no working majority%s; see ringraft cluster status", c.Self, groupNames(groups), cause)
 }

@@ -28,7 +28,7 @@ type Config struct {
 	Log        *slog.Logger
 	Cluster    func() placement.Map      // the cluster map or, if there is none yet, a map that has only the members
 	Full       func() error              // why this node's disk takes no more writes, or nil
-	Slow       func() bool               // whether the disk of this node is slow
+	Impaired   func() bool               // whether its disk, its links or its ports need attention
 	Leader     func(group uint64) string // as the replica here knows it, or ""
 	Leaderless func() bool               // whether a replica here knows no leader
 	Reachable  func(node string) bool
@@ -103,7 +103,7 @@ func Neighbours(self string, m placement.Map) []string {
 
 // suspects reports whether this node sees a sign that something is wrong.
 func (m *Monitor) suspects(neighbours []string) bool {
-	if len(m.now.Load().Problems) > 0 || m.cfg.Full() != nil || m.cfg.Slow() {
+	if len(m.now.Load().Problems) > 0 || m.cfg.Full() != nil || m.cfg.Impaired() {
 		return true
 	}
 	return m.cfg.Leaderless() || slices.ContainsFunc(neighbours, func(id string) bool { return id != m.cfg.Self && !m.cfg.Reachable(id) })
@@ -114,6 +114,9 @@ func (m *Monitor) detail(p Problem) []any {
 	if full := m.cfg.Full(); full != nil && (p.Cause == DiskFull || p.Cause == NoSpace) {
 		return []any{"reason", full}
 	}
+	if p.Detail != "" {
+		return []any{"reason", p.Detail}
+	}
 	return nil
 }
 
@@ -122,6 +125,11 @@ func (m *Monitor) Trouble(group uint64) string {
 	if why := m.ProblemOf(group); why != "" {
 		return why
 	}
+	for _, p := range m.now.Load().Problems {
+		if p.Cause == BrokenLink && p.involves(m.cfg.Self) {
+			return m.cfg.Self + " reaches no leader of " + groupNames([]uint64{group}) + ", since " + p.String()
+		}
+	}
 	return groupNames([]uint64{group}) + " has no leader now"
 }
 
@@ -129,7 +137,8 @@ func (m *Monitor) Trouble(group uint64) string {
 func (m *Monitor) ProblemOf(group uint64) string {
 	for _, p := range m.now.Load().Problems {
 		if p.Cause.stopsWrites() && slices.Contains(p.Groups, group) && !m.isOver(p.Cause, group) {
-			return Problem{p.Cause, []uint64{group}, p.Nodes}.String()
+			p.Groups = []uint64{group}
+			return p.String()
 		}
 	}
 	return ""
@@ -150,10 +159,10 @@ func (m *Monitor) Shortage() string {
 	return ""
 }
 
-// IsSilent reports whether the last diagnosis has found a node silent, and it still is.
+// IsSilent reports whether the last diagnosis has found that this node does not reach another one, and it still does not.
 func (m *Monitor) IsSilent(node string) bool {
 	return !m.cfg.Reachable(node) && slices.ContainsFunc(m.Health().Problems, func(p Problem) bool {
-		return (p.Cause == Silent || p.Cause == NoMajority) && slices.Contains(p.Nodes, node)
+		return (p.Cause == Silent || p.Cause == NoMajority || p.Cause == BrokenLink) && p.involves(node)
 	})
 }
 
@@ -161,5 +170,12 @@ func (m *Monitor) IsSilent(node string) bool {
 func (m *Monitor) Quarantined(node string, group uint64) bool {
 	return slices.ContainsFunc(m.Health().Problems, func(p Problem) bool {
 		return p.Cause == Quarantine && slices.Contains(p.Nodes, node) && slices.Contains(p.Groups, group)
+	})
+}
+
+// LacksMajority reports whether the last diagnosis has found a group without a majority, and it still has no leader.
+func (m *Monitor) LacksMajority(group uint64) bool {
+	return m.cfg.Leader(group) == "" && slices.ContainsFunc(m.Health().Problems, func(p Problem) bool {
+		return p.Cause == NoMajority && slices.Contains(p.Groups, group)
 	})
 }

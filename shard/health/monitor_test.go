@@ -20,7 +20,7 @@ func TestMonitorAsksRarelyUntilANodeIsUnreachable(t *testing.T) {
 		m := NewMonitor(Config{
 			Self: "n1", Log: slog.New(slog.DiscardHandler),
 			Cluster:    func() placement.Map { return cluster },
-			Slow:       func() bool { return false },
+			Impaired:   func() bool { return false },
 			Full:       func() error { return nil },
 			Leader:     func(uint64) string { return leader },
 			Leaderless: func() bool { return false },

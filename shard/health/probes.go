@@ -33,7 +33,8 @@ func AwaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint
 	return groups
 }
 
-// groupsNeeding returns the groups that have no working majority without a node, or no copy in memory.
+// groupsNeeding returns the groups that have no working majority without a node, or no copy in memory. The nodes of that majority must
+// reach each other.
 func groupsNeeding(self string, m placement.Map, answers []clusterop.NodeStatus) (groups []uint64) {
 	if len(m.Nodes) < 3 {
 		return nil
@@ -41,18 +42,19 @@ func groupsNeeding(self string, m placement.Map, answers []clusterop.NodeStatus)
 	d, held := newDiagnosis(m, answers), append(m.Replicas(self), meta.Group)
 	for _, id := range sortedKeys(d.groups) {
 		voters, leader := d.groups[id], d.leader(id)
-		working, warm := 0, false
 		if !slices.Contains(voters, self) || !slices.Contains(held, id) || id != meta.Group && m.WantedCopies() == 1 {
 			continue
 		}
+		var current []string
 		for _, node := range voters {
 			s := d.nodes[node]
 			if r := ReplicaIn(s, id); node != self && (s.State == StateUp || s.State == StateSlow) && follows(r, leader) && r.Reason == "" {
-				working++
-				warm = warm || !onlyOnDisk(r)
+				current = append(current, node)
 			}
 		}
-		working -= len(voters) - d.voters(id) // those may have no vote yet
+		current = d.connected(current)
+		warm := slices.ContainsFunc(current, func(node string) bool { return !onlyOnDisk(ReplicaIn(d.nodes[node], id)) })
+		working := len(current) - (len(voters) - d.voters(id)) // those may have no vote yet
 		if leader.Role == "" || !warm || working <= max(len(voters), leader.Voters)/2 {
 			groups = append(groups, id)
 		}

@@ -49,6 +49,10 @@ const (
 	NotWoken       // a replica should be warm, and is cold or waking
 	WritesFail     // a majority of a group runs, but does not store its entries
 	SharedMachine  // a group would have no majority without one machine
+	BrokenLink     // nodes that run do not reach each other
+	LossyLink
+	LossyNode   // its links lose far more packets than those of other nodes
+	BlockedPort // other nodes no longer reach a port for clients
 )
 
 var causeNames = [...]string{
@@ -58,11 +62,12 @@ var causeNames = [...]string{
 	MuchProtected: "much_protected", ManySessions: "many_sessions", Behind: "behind", FewCopies: "few_copies", Stopping: "stopping",
 	Migrating: "migrating", LostWrites: "lost_writes", SnapshotDamaged: "snapshot_damaged", ArchiveTrouble: "archive", AwaitsRestore: "awaits_restore",
 	NoneInMemory: "none_in_memory", OneInMemory: "one_in_memory", NotWoken: "not_woken", WritesFail: "writes_fail", SharedMachine: "shared_machine",
+	BrokenLink: "broken_link", LossyLink: "lossy_link", LossyNode: "lossy_node", BlockedPort: "blocked_port",
 }
 
 var worstFirst = [len(causeNames)]Cause{
 	Unformed, NoMajority, NoLeader, NoneInMemory, NoSpace, WritesFail, AwaitsRestore, Quarantine, DataLost, FewCopies, SnapshotDamaged, DiskFails, DiskFull, LostWrites, DiskSlow, BadCertificate, Silent, Stopping,
-	OneInMemory, ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, NotWoken, ArchiveTrouble, SharedMachine, Migrating, HotKey,
+	BrokenLink, BlockedPort, LossyNode, OneInMemory, LossyLink, ClocksDiffer, RecordMemory, ClientMemory, ManyClients, MuchProtected, ManySessions, Behind, NotWoken, ArchiveTrouble, SharedMachine, Migrating, HotKey,
 }
 
 // Causes returns all causes, the worst first.
@@ -80,7 +85,7 @@ func (c Cause) stopsWrites() bool {
 
 // costsCopies reports whether a group has fewer working replicas while the problem lasts.
 func (c Cause) costsCopies() bool {
-	return c.rank() <= DiskFull.rank() && c != AwaitsRestore || c == Silent || c == Stopping || c == Behind || c == OneInMemory
+	return c.rank() <= DiskFull.rank() && c != AwaitsRestore || c == Silent || c == Stopping || c == BrokenLink || c == Behind || c == OneInMemory
 }
 
 // level is the level of the problem in the log.
@@ -94,7 +99,7 @@ func (c Cause) level() slog.Level {
 // patience is how long a problem must last before it is logged. Restarts and elections are shorter.
 func (c Cause) patience() time.Duration {
 	switch c {
-	case NoMajority, NoSpace, WritesFail, DiskFull:
+	case NoMajority, NoSpace, WritesFail, DiskFull, BlockedPort:
 		return 2 * time.Second
 	case Behind, Stopping, NotWoken, SharedMachine:
 		return time.Minute
@@ -110,6 +115,14 @@ type Problem struct {
 	Cause  Cause
 	Groups []uint64 // the groups concerned; 0 is the meta group
 	Nodes  []string // the nodes at fault
+
+	// The links of a problem lie between its one node and its Peers.
+	Peers     []string
+	Direction Direction
+	// MayRun says that a silent node is not known to have stopped. It may serve behind a broken link.
+	MayRun bool
+	// Detail is the last error or a figure, or "". It changes while the problem lasts.
+	Detail string
 }
 
 // String says in one sentence what is wrong and what to do. The sentence does not change while the
@@ -117,7 +130,6 @@ type Problem struct {
 func (p Problem) String() string {
 	groups, nodes := groupNames(p.Groups), names(p.Nodes)
 	groupsHave := GroupsHave(p.Groups)
-	silence := nodes + plural(len(p.Nodes), " does not answer; start it again", " do not answer; start them again")
 	switch p.Cause {
 	case Unformed:
 		return p.Nodes[0] + " waits for " + names(p.Nodes[1:]) + " to form the cluster: " +
@@ -126,7 +138,7 @@ func (p Problem) String() string {
 		if len(p.Nodes) == 0 {
 			return groupsHave + " no majority: too many replicas are in quarantine"
 		}
-		return groupsHave + " no majority: " + silence
+		return groupsHave + " no majority: " + p.silence("")
 	case NoLeader:
 		return groupsHave + " no leader: an election takes a second; if it lasts, read the logs of " + nodes
 	case NoneInMemory:
@@ -160,7 +172,13 @@ func (p Problem) String() string {
 	case BadCertificate:
 		return "the certificate of " + nodes + " has expired or expires soon: issue a new one with ringraft cert node, and copy it there"
 	case Silent:
-		return silence
+		return p.silence("")
+	case BrokenLink, LossyLink:
+		return p.linkSentence("")
+	case LossyNode:
+		return nodes + " loses packets: other nodes lead until that has ended; check its network"
+	case BlockedPort:
+		return "a port for clients is blocked on " + nodes + ": clients are sent to other nodes; check its firewall"
 	case ClocksDiffer:
 		if len(p.Nodes) == 1 {
 			return "the clock of " + nodes + " and the cluster's time differ by seconds: check NTP"
@@ -186,6 +204,19 @@ func (p Problem) String() string {
 		return groupsHave + " nearly reached the session limit: let programs share a client, and end its sessions"
 	}
 	return nodes + plural(len(p.Nodes), " has", " have") + " not caught up with " + groups + " yet: stop no other node"
+}
+
+// silence returns the sentence of Silent, with a detail unless that is "".
+func (p Problem) silence(detail string) string {
+	fact := names(p.Nodes) + plural(len(p.Nodes), " does not answer", " do not answer")
+	return withDetail(fact, detail) + "; " + p.silenceAdvice()
+}
+
+func (p Problem) silenceAdvice() string {
+	if p.MayRun {
+		return "check the network, and whether " + plural(len(p.Nodes), "it runs", "they run")
+	}
+	return "start " + plural(len(p.Nodes), "it", "them") + " again"
 }
 
 func plural(n int, one, many string) string {
@@ -241,38 +272,53 @@ func count(n int, what string) string { return fmt.Sprint(n, plural(n, " "+what,
 // shortSilence is how long a node may be silent before it matters when it is replaced, in ms.
 const shortSilence = 20_000
 
-// Now returns the sentence of a problem, with what happens next and when. Unlike [Problem.String], it changes while the problem
-// lasts.
+// Now returns the sentence of a problem, with its detail, and with what happens next and when. Unlike [Problem.String], it changes
+// while the problem lasts.
 func (h Health) Now(p Problem) string {
-	if p.Cause == ClocksDiffer && h.clocks != "" {
+	switch {
+	case p.Cause == ClocksDiffer && h.clocks != "":
 		return h.clocks
-	}
-	if p.Cause == ArchiveTrouble && h.archive != "" {
+	case p.Cause == ArchiveTrouble && h.archive != "":
 		return h.archive
-	}
-	if p.Cause == SharedMachine && h.machines[p.Nodes[0]] != "" {
+	case p.Cause == SharedMachine && h.machines[p.Nodes[0]] != "":
 		return p.sharing("machine " + h.machines[p.Nodes[0]])
+	case p.Cause == NoMajority && p.MayRun: // they may be a majority that serves, and a recovery would lose its writes
+		return GroupsHave(p.Groups) + " no majority: " + p.silence(p.Detail)
+	case p.Cause == NoMajority:
+		return p.String() + "; " + remedy(p.Groups...)
+	case p.Cause == Silent:
+		return h.silenceNow(p)
+	case p.Cause == BrokenLink || p.Cause == LossyLink:
+		return p.linkSentence(p.Detail)
+	case p.Detail != "":
+		return strings.Replace(p.String(), ": ", " ("+p.Detail+"): ", 1)
 	}
-	if p.Cause == NoMajority {
-		return p.String() + "; " + Remedy(p.Groups...)
-	}
+	return p.String()
+}
+
+// silenceNow says when the nodes are replaced, once that matters.
+func (h Health) silenceNow(p Problem) string {
 	var all []clusterop.Silence
 	for _, node := range p.Nodes {
 		if s, known := h.silent[node]; known {
 			all = append(all, s)
 		}
 	}
-	if p.Cause != Silent || len(all) < len(p.Nodes) {
-		return p.String()
+	if len(all) < len(p.Nodes) {
+		return p.silence(p.Detail)
 	}
 	longest := slices.MaxFunc(all, func(a, b clusterop.Silence) int { return cmp.Compare(a.For, b.For) })
 	if longest.For < shortSilence {
-		return p.String()
+		return p.silence(p.Detail)
 	}
 	next := slices.MinFunc(all, func(a, b clusterop.Silence) int { return cmp.Compare(a.Left, b.Left) })
-	text := names(p.Nodes) + plural(len(all), " has", " have") + " been silent for " + Roughly(longest.For) + ": start " + plural(len(all), "it", "them") + " again"
+	text := names(p.Nodes) + plural(len(all), " has", " have") + " been silent for " + Roughly(longest.For)
+	text = withDetail(text, p.Detail) + ": " + p.silenceAdvice()
 	if next.Kept != "" {
 		return text + "; no replacement, because " + next.Kept
+	}
+	if p.MayRun {
+		return text + "; " + plural(len(all), "it", next.Node) + " is replaced in " + Roughly(next.Left)
 	}
 	return text + ", or " + plural(len(all), "it", next.Node) + " is replaced in " + Roughly(next.Left)
 }

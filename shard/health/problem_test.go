@@ -25,7 +25,8 @@ func TestStatusSaysWhatHappensToSilentNodes(t *testing.T) {
 		},
 	} {
 		m, nodes := healthyCluster(t)
-		nodes[0].Silent, nodes[2] = test.silent, clusterop.NodeStatus{Node: "n3", State: StateDown}
+		nodes[0].Silent = test.silent
+		stop(nodes, 2)
 		h := Diagnose(m, nodes)
 		if got := h.String(); got != test.want {
 			t.Errorf("got %q, want %q", got, test.want)

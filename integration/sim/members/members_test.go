@@ -227,7 +227,7 @@ func TestSimNoMajorityIsGivenUp(t *testing.T) {
 	simcluster.Run(t, 2, func(t *testing.T, c *simcluster.Cluster) {
 		c.Halt("n2")
 		time.Sleep(time.Second)
-		if _, err := c.Try(clusterop.SetNode{Node: "n3", State: "lost"}, op.Local); err == nil || !strings.Contains(err.Error(), "has no majority without it; start the other nodes again") {
+		if _, err := c.Try(clusterop.SetNode{Node: "n3", State: "lost"}, op.Local); err == nil || !strings.Contains(err.Error(), "has no majority without it; ringraft cluster health says") {
 			t.Errorf("n3 is declared lost while n2 is down: %v", err)
 		}
 		c.SetNode("n2", "lost")

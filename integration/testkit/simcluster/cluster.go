@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/workload"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/placement/priority"
 	"github.com/ringraft/ringraft/server/resp"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/shard/clustertime"
@@ -39,27 +40,30 @@ type Cluster struct {
 	Late   LateParts
 	Lag    atomic.Pointer[func(request []byte)] // is called before a node handles a call; nil: nothing
 
+	blockedPorts sync.Map // see BlockPort
+
 	TuneFront func(*shard.Node, *resp.ServerConfig) // nil: the configuration as it is
 }
 
 // Node is a node that can be stopped and started again with what it stored.
 type Node struct {
-	ID      string
-	Store   *storage.Memory
-	Wrap    func(shard.Store) shard.Store // nil: the store as it is
-	Init    []shard.Member                // nil: the cluster's
-	Join    []string                      // the nodes whose cluster it joins
-	Address string                        // at its next start; "": its id
-	Clock   func() int64                  // nil: the cluster time
-	Skew    atomic.Int64                  // ns by which its system clock is ahead
-	Fault   atomic.Pointer[func(what string) error]
-	Stall   chan string // what hangs, once the watchdog has noticed
-	Witness bool        // at its next start
-	mu      sync.Mutex
-	Node    *shard.Node // nil while the node is stopped; changed under mu
-	Net     *peer.Network
-	Calls   atomic.Int64                     // that other nodes have got from it
-	Inside  atomic.Pointer[callerpkg.Caller] // the same as caller, for any goroutine; nil while the node is stopped
+	ID       string
+	Store    *storage.Memory
+	Wrap     func(shard.Store) shard.Store // nil: the store as it is
+	Init     []shard.Member                // nil: the cluster's
+	Join     []string                      // the nodes whose cluster it joins
+	Address  string                        // at its next start; "": its id
+	Clock    func() int64                  // nil: the cluster time
+	Skew     atomic.Int64                  // ns by which its system clock is ahead
+	Fault    atomic.Pointer[func(what string) error]
+	Stall    chan string // what hangs, once the watchdog has noticed
+	Witness  bool        // at its next start
+	priority priority.Setting
+	mu       sync.Mutex
+	Node     *shard.Node // nil while the node is stopped; changed under mu
+	Net      *peer.Network
+	Calls    atomic.Int64                     // that other nodes have got from it
+	Inside   atomic.Pointer[callerpkg.Caller] // the same as caller, for any goroutine; nil while the node is stopped
 	// Caller asks the cluster from within the node.
 	Caller *callerpkg.Caller
 	// Ending is called before the node stops; nil: nothing
@@ -190,7 +194,7 @@ func (c *Cluster) Start(id string) error {
 	cfg := shard.Config{
 		Hash: testhash.Hash(),
 		Join: s.Join, ID: s.ID, Native: Endpoint(id), Peer: address, Store: store, Init: init,
-		Groups: c.Groups, Replicas: 3, Logger: logs, Clock: s.Clock, Witness: s.Witness,
+		Groups: c.Groups, Replicas: 3, Logger: logs, Clock: s.Clock, Witness: s.Witness, Priority: &s.priority, ProbePort: c.probePort,
 	}
 	if c.Tune != nil {
 		c.Tune(&cfg)

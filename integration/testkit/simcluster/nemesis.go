@@ -32,6 +32,7 @@ type Nemesis struct {
 	outvotes bool                     // system clocks jump, and nodes compare them; otherwise nodes believe their clocks
 	works    func(what string) error  // a disk that does
 	Storms   sync.WaitGroup
+	flaps    []func() // end the flapping of lines
 	spoiled  bool     // a disk was wiped or damaged
 	renewed  struct { // the replica that another one replaces
 		node  string
@@ -77,6 +78,7 @@ func (n *Nemesis) Strike() {
 		{"deaf node", func() { n.oneWay(n.Any(), false) }},
 		{"mute node", func() { n.oneWay(n.Any(), true) }},
 		{"bridge", func() { n.pair(n.cluster.Fabric.Cut) }},
+		{"bad line", n.spoilLine},
 		{"reset", func() { n.pair(n.cluster.Fabric.Reset) }},
 		{"kill", func() { n.Kill(n.Any()) }},
 		{"kill of the leader", func() { n.Kill(n.leader()) }},
@@ -105,6 +107,7 @@ func (n *Nemesis) Strike() {
 
 // Heal ends all that is wrong, but for clocks.
 func (n *Nemesis) Heal() {
+	n.healLines()
 	n.cluster.Fabric.HealAll()
 	for _, s := range n.cluster.Nodes {
 		s.Store.SetFull(nil)

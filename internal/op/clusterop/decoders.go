@@ -31,4 +31,5 @@ var Decoders = op.Decoders{
 	op.CodeBeginFlush:     decodeBeginFlush,
 	op.CodeRestorePrivate: decodeRestorePrivate,
 	op.CodeRestorePoint:   decodeRestorePoint,
+	op.CodeSetPriority:    decodeSetPriority,
 }

@@ -113,7 +113,7 @@ func (s *Server) replicas(v View, r *wire.Reply) {
 			link = "err"
 		}
 		describe(r, replica.Address, "slave", replica, "role-reported", "slave", "master-link-status", link,
-			"master-host", host, "master-port", port, "slave-priority", "100", "slave-repl-offset", strconv.FormatUint(offsets[replica.Node], 10))
+			"master-host", host, "master-port", port, "slave-priority", strconv.Itoa(v.Priorities[replica.Node]), "slave-repl-offset", strconv.FormatUint(offsets[replica.Node], 10))
 	}
 }
 

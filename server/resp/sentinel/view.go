@@ -24,13 +24,14 @@ const (
 
 // View is the cluster as this node sees it.
 type View struct {
-	Master    Instance        // with its address for Redis clients; zero if this node reaches none
-	Epoch     uint64          // grows with each election
-	Silence   time.Duration   // since the master's last heartbeat
-	Quorum    int             // how many nodes elect a master
-	Sentinels []Instance      // the others
-	Replicas  []Instance      // with their addresses for Redis clients
-	Changed   <-chan struct{} // closed after an election; may be nil
+	Master     Instance        // with its address for Redis clients; zero if this node reaches none
+	Epoch      uint64          // grows with each election
+	Silence    time.Duration   // since the master's last heartbeat
+	Quorum     int             // how many nodes elect a master
+	Sentinels  []Instance      // the others
+	Replicas   []Instance      // with their addresses for Redis clients
+	Priorities map[string]int  // of the replicas, by node
+	Changed    <-chan struct{} // closed after an election; may be nil
 }
 
 // Instance is a node at one of its ports.

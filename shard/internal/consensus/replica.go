@@ -97,6 +97,7 @@ type Replica struct {
 	refusals   refusals
 	applying   applying
 	stall      stallWatch
+	closeness  closeness
 
 	// Reads. Writes wait for the holders.
 	leases  *readLeases

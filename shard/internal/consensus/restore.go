@@ -83,6 +83,7 @@ func (f *replicaFSM) apply(logs []*raft.Log) []any {
 	f.replica.host.snapshots.logs.add(f.replica.compactor.applied.add(logs))
 	f.replica.ownTerms.note(logs)
 	f.replica.commits.commit(logs)
+	f.replica.closeness.note(logs)
 	heaplimit.MakeRoom(dataBytes(logs)) // for their records
 	begun := time.Now()
 	results := f.BatchingFSM.ApplyBatch(logs)

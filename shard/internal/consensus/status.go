@@ -16,6 +16,7 @@ type Status struct {
 	Commit     uint64 // the last index that is committed, as far as this replica knows
 	Applied    uint64 // the last index that the state shows
 	Voters     int    // of the group; only a leader tells
+	CloseFrom  uint64 // the index that a follower needs to be close behind in bytes
 	WriteError error  // of the last write to disk
 	Stalled    bool   // it leads, and its entries have waited for a commit for seconds
 
@@ -40,5 +41,7 @@ func (r *Replica) Status() Status {
 		Role:          role, Term: r.Term(), Commit: r.raft.CommitIndex(), Applied: r.Applied(), Voters: voters,
 		WriteError: r.store.WriteError(), SnapshotDamaged: r.scrubber.damaged.Load(),
 		Stalled: role == Leader && r.stall.stalledAt(r.raft.CommitIndex()),
+
+		CloseFrom: r.CloseFrom(),
 	}
 }

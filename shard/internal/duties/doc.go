@@ -13,7 +13,7 @@
 //
 //   - Replicated state changes only through the log, so all replicas do the same.
 //   - A tick never waits for another node. Such work runs in the background, once at a time per kind and group.
-//   - A handover finishes the writes in flight first, and holds new ones back. Only a slow disk can leave their outcome unknown.
+//   - A handover finishes the writes in flight first, and holds new ones back. Only a slow disk or a bad link can leave their outcome unknown.
 //
 // See docs/decisions/0011-cross-group-transactions.md, 0013-fast-elections.md and 0072-deliveries.md.
 package duties

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
+	"github.com/ringraft/ringraft/shard/internal/fitness"
 	"github.com/ringraft/ringraft/shard/internal/group"
 	"github.com/ringraft/ringraft/shard/internal/metagroup"
 	"github.com/ringraft/ringraft/shard/internal/timing"
@@ -17,7 +20,7 @@ const (
 	// stuckChecks is how often in a row, once in a second, Raft may seem stuck. This takes longer than
 	// two writes.
 	stuckChecks = 10
-	// slowTimeout is how long a leader on a slow disk waits for unfinished writes before it hands over.
+	// slowTimeout is how long a leader with a slow disk or bad links waits for unfinished writes before it hands over.
 	slowTimeout = 2 * time.Second
 )
 
@@ -25,7 +28,7 @@ const (
 type Handover struct {
 	Group   *group.Group
 	Master  *metagroup.Master
-	Slow    func() bool // whether the disk is slow
+	Fitness *fitness.Watch
 	Leaving func() bool // whether the node should not lead any more
 	// LockWrites takes the sole right to hold back the group's writes. It fails during another handover.
 	LockWrites func() (unlock func(), locked bool)
@@ -40,10 +43,13 @@ func (h *Handover) Leads() bool { return h.Group.Raft.Leads() }
 func (h *Handover) Successors() []string { return h.Master.Successors(h.Group.Placement()) }
 
 // mayHandOver reports whether this replica should look for a better leader: it leads, has led for
-// long enough, and is not the preferred leader or has a full or slow disk. With a wrong clock, it does not wait.
+// long enough, and there is a better one or its disk is full. With a wrong clock or the last rank, it does not wait.
 func (h *Handover) mayHandOver() bool {
-	due := h.Group.Raft.LedFor(timing.MinLeadership) || h.Group.Raft.Leads() && h.Group.TimeSource.Status().Skew != 0
-	if !due || h.Leaving() {
+	if !h.Group.Raft.Leads() || h.Leaving() {
+		return false
+	}
+	urgent := h.Group.TimeSource.Status().Skew != 0 || h.Fitness.Ranking().Shuns(h.Group.Self)
+	if !urgent && !h.Group.Raft.LedFor(timing.MinLeadership) {
 		return false
 	}
 	placed := h.Group.Placement()
@@ -54,22 +60,24 @@ func (h *Handover) mayHandOver() bool {
 }
 
 func (h *Handover) unfitToLead() bool {
-	return h.Group.Full() != nil || h.Slow() || h.Group.TimeSource.Status().Skew != 0
+	return h.Group.Full() != nil || h.Group.TimeSource.Status().Skew != 0
 }
 
-// balance hands the leadership to a better replica, if one can take it. Better are the master or those that come
-// before this one in the cluster map or, if this node is unfit to lead, all others.
+// balance hands the leadership to a better replica, if one can take it. Better are those of a better rank, then
+// the master or those that come before this one in the cluster map. If this node cannot lead, all others are.
 func (h *Handover) balance() {
 	ctx, cancel := context.WithTimeout(h.Group.Context, consensus.WriteTimeout)
 	defer cancel()
-	_, err := h.ToBest(ctx, !h.unfitToLead())
+	successor, err := h.ToBest(ctx, !h.unfitToLead())
 	if err != nil {
 		h.Group.Log.Debug("no better replica takes the leadership", "err", err) // the monitor warns of a bad disk
+		return
 	}
+	h.Fitness.NoteHandover(successor)
 }
 
 // To makes the replica on another node the leader. Unfinished writes end first, and new ones
-// wait. So no write has an unknown outcome, unless a slow disk would keep the next leader waiting for long.
+// wait. So no write has an unknown outcome, unless a slow disk or a bad link would keep the next leader waiting for long.
 func (h *Handover) To(ctx context.Context, node string) error {
 	unlock, locked := h.LockWrites()
 	if !locked {
@@ -79,7 +87,7 @@ func (h *Handover) To(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, consensus.WriteTimeout)
 	defer cancel()
 	defer h.Group.Batcher.Release()
-	slow := h.Slow()
+	slow := h.Fitness.Impaired()
 	timeout := consensus.WriteTimeout
 	if slow {
 		timeout = slowTimeout
@@ -92,7 +100,11 @@ func (h *Handover) To(ctx context.Context, node string) error {
 	if err := h.Group.Raft.HandOver(ctx, node); err != nil {
 		return err
 	}
-	h.Group.Log.Info("leadership handed over", "peer", node)
+	attributes := []any{"peer", node}
+	if why := h.Fitness.Ranking().Why(node, h.Group.Self); why != "" {
+		attributes = append(attributes, "reason", why)
+	}
+	h.Group.Log.Info("leadership handed over", attributes...)
 	return nil
 }
 
@@ -130,6 +142,26 @@ func (h *Handover) restartIfStuck() {
 	h.Group.Reopen()
 }
 
+// CheckTransfer returns an error if the leadership would not stay with node, or with the best other replica if node is "".
+func (h *Handover) CheckTransfer(node string) *op.Error {
+	nodes := slices.DeleteFunc(h.Successors(), func(other string) bool { return !h.Group.Peers.Reaches(other) })
+	for _, other := range nodes {
+		if node == "" && other != h.Group.Self {
+			node = other
+		}
+	}
+	if node == "" {
+		return nil // Transfer says that there is none
+	}
+	ranking := h.Fitness.Ranking().Agreed()
+	for _, better := range nodes {
+		if why := ranking.Why(better, node); why != "" {
+			return op.Invalid("to", "%s would hand group %d on to %s, since %s; see ringraft cluster priority", node, h.Group.ID, better, why)
+		}
+	}
+	return nil
+}
+
 // Transfer hands the leadership to node, or to the best replica if node is "".
 func (h *Handover) Transfer(ctx context.Context, node string) (string, error) {
 	if node == h.Group.Self {
@@ -139,7 +171,7 @@ func (h *Handover) Transfer(ctx context.Context, node string) (string, error) {
 		return h.ToBest(ctx, false)
 	}
 	if !h.Group.Peers.MayLead(ctx, node, h.Group.Raft) {
-		return "", fmt.Errorf("%s is down, leaving, or behind, or its clock is wrong", node)
+		return "", fmt.Errorf("%s is down, leaving, cut off or behind, or its clock is wrong", node)
 	}
 	return node, h.To(ctx, node)
 }

@@ -69,4 +69,17 @@ func (h *history) addFlush(f clusterop.BeginFlush, time int64) {
 	}
 }
 
+// repeatedHandover is how long a node's handovers for one reason add no further event, in ms. Its groups move one by one.
+const repeatedHandover = 30_000
+
+func (h *history) addHandover(handover Handover, time int64) {
+	repeats := func(old placement.Event) bool {
+		return old.Kind == placement.HandedOver && old.Time > time-repeatedHandover && old.From == handover.From && old.Why == handover.Why
+	}
+	if !slices.ContainsFunc(h.all(), repeats) {
+		change := placement.GroupChange{From: handover.From, To: handover.To, Why: handover.Why}
+		h.add([]placement.Event{{Kind: placement.HandedOver, GroupChange: change}}, time)
+	}
+}
+
 func (h *history) set(events []placement.Event) { h.events.Store(&events) }

@@ -93,6 +93,9 @@ func (s *State) Apply(command []byte) any {
 	if u := c.Undo; u != nil {
 		s.history.add([]placement.Event{{Kind: placement.UndoBegun, User: u.User, Value: u.Note}}, c.Time)
 	}
+	if c.Handover != nil {
+		s.history.addHandover(*c.Handover, c.Time)
+	}
 	if c.Flush != nil {
 		s.history.addFlush(*c.Flush, c.Time)
 		return Result{Epoch: next.Epoch, Rules: next.Rules}

@@ -13,7 +13,8 @@
 //  3. It takes one step towards the voters that the meta group should have (voters.go).
 //  4. It writes the next moves and splits of package placement into the map (plan.go). Packages members and split carry them out.
 //
-// In standalone mode, the leader is also the [Master]. A witness never keeps the leadership (witness.go).
+// In standalone mode, the leader is also the [Master]. It hands over to a fitter node (yield.go). A witness never keeps the leadership
+// (witness.go).
 //
 // # Invariants
 //

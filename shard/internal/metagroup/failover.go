@@ -58,14 +58,15 @@ func (m *Master) isNew() bool {
 	return followed != nil && time.Since(*followed) < timing.MinLeadership
 }
 
-// eligible returns the candidates that could serve as the master, and would keep that role.
+// eligible returns the candidates that could serve as the master, the best first.
 func (m *Master) eligible(cluster *placement.Map) (nodes []string) {
+	ranking := m.ranking()
 	for _, c := range m.Candidates() {
 		node, _ := cluster.Node(c.ID)
 		hasKeys := slices.ContainsFunc(cluster.Groups, func(g placement.Group) bool { return slices.Contains(g.Warm(), c.ID) })
-		if hasKeys && c.Redis != "" && node.State == placement.Member {
+		if hasKeys && c.Redis != "" && node.State == placement.Member && !ranking.Shuns(c.ID) {
 			nodes = append(nodes, c.ID)
 		}
 	}
-	return nodes
+	return ranking.Sorted(nodes)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard/internal/consensus"
 	"github.com/ringraft/ringraft/shard/internal/meta"
 )
@@ -22,6 +23,10 @@ type Network interface {
 	CallAt(ctx context.Context, address string, request []byte) ([]byte, error)
 	// Reachable reports whether node has answered recently.
 	Reachable(node string) bool
+	// Link, Test and Traffic measure the links, see peer.Network.
+	Link(node string) clusterop.Link
+	Test(ctx context.Context, node string, bytes int64) (throughput int64)
+	Traffic() (sent, received int64)
 	// Refusal returns why a node refuses this one, in its own words, or "".
 	Refusal(node string) string
 	// Expired reports whether node cannot be reached because the time of its certificate is over.
@@ -62,6 +67,11 @@ func (c *Client) Ask(ctx context.Context, node string, kind Kind, q, a any) erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	return c.AskUntil(ctx, node, kind, q, a)
+}
+
+// AskUntil is Ask with the time limit of ctx.
+func (c *Client) AskUntil(ctx context.Context, node string, kind Kind, q, a any) error {
 	b, err := c.Call(ctx, node, append([]byte{byte(kind)}, op.EncodeDetail(q)...))
 	if err != nil {
 		return err

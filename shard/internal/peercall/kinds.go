@@ -9,7 +9,7 @@ const (
 	Confirm       Kind = 2  // are these terms still yours? → yes or no, a byte each
 	Digest        Kind = 3  // your digest at an index: audit.Question → audit.Answer
 	Touch         Kind = 4  // keys that reads used: reads.TouchRequest → reads.TouchReply
-	Status        Kind = 5  // nothing → clusterop.NodeStatus
+	Status        Kind = 5  // what is wanted, and of which node → clusterop.NodeStatus
 	Propose       Kind = 6  // a meta.Command for the meta leader → meta.Result
 	Transfer      Kind = 7  // a clusterop.Transfer for a group's leader → meta.Result
 	Latest        Kind = 8  // a question and reads, for a group's leader → see package reads
@@ -34,6 +34,8 @@ const (
 	Timed         Kind = 60 // the body of another call, its kind, and the cluster time by which it must arrive → its answer
 	ReadBatch     Kind = 61 // reads of any groups of this node → see package readbatch
 	VoterStates   Kind = 62 // a list of loss.Question → a loss.State for each
+	Measure       Kind = 63 // a fitness.Question → fitness.Measurement
+	Priority      Kind = 64 // a clusterop.SetPriority for this node → meta.Result
 
 	// These and Confirm consist of claims: a group and a term each. The number of the sender's quiet
 	// connection to this node can follow. All numbers have eight bytes.

@@ -21,6 +21,7 @@ import (
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/placement/priority"
 	"github.com/ringraft/ringraft/server/redisconf"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/keyspace"
@@ -50,6 +51,7 @@ type Config struct {
 	Version    string
 	Standalone bool
 	KeepAlive  *stream.KeepAlive
+	Priority   *priority.Setting
 
 	Users    *access.Directory
 	Requests *reqlog.Log

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/glob"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/placement"
@@ -62,6 +63,7 @@ func (c *Client) settings() map[string]string {
 	for name, own := range s.ownSettings() {
 		all[name] = strconv.FormatInt(own.value, 10)
 	}
+	all["slave-priority"] = all[clusterop.PrioritySetting]
 	maps.Copy(all, s.clusterSettings())
 	all["maxmemory-policy"] = c.policy().String()
 	if quota := c.tenantRule().MaxBytes; quota > 0 {
@@ -130,6 +132,7 @@ func (s *Server) ownSettings() map[string]ownSetting {
 		maxClients:                {int64(s.Places.Limit()), 1, math.MaxInt32, func(n int64) { s.Places.SetLimit(int(n)) }},
 		"timeout":                 {s.idleSeconds.Load(), 0, math.MaxInt32, s.SetIdleTimeout},
 		stream.KeepAliveSetting:   {s.KeepAlive.Seconds(), 0, stream.MaxKeepAliveSeconds, s.KeepAlive.SetSeconds},
+		clusterop.PrioritySetting: {s.Priority.Get(), 0, clusterop.MaxPriority, s.Priority.Use},
 		"slowlog-log-slower-than": {s.Requests.Threshold(), -1, math.MaxInt64, s.Requests.SetThreshold},
 		"slowlog-max-len":         {s.Requests.Most(), 0, reqlog.Most, s.Requests.SetMost},
 	}

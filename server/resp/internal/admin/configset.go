@@ -22,7 +22,10 @@ import (
 const errProtectedArchive = wire.Error("ERR CONFIG SET failed (possibly related to argument 'archive') - can't set protected config; use ringraft cluster config set")
 
 // valkeyNames are other names of this node's settings.
-var valkeyNames = map[string]string{"commandlog-execution-slower-than": "slowlog-log-slower-than", "commandlog-slow-execution-max-len": "slowlog-max-len"}
+var valkeyNames = map[string]string{
+	"commandlog-execution-slower-than": "slowlog-log-slower-than", "commandlog-slow-execution-max-len": "slowlog-max-len",
+	"slave-priority": "replica-priority",
+}
 
 // configChange applies one setting.
 type configChange func(context.Context) error

@@ -92,11 +92,11 @@ func (role Role) InHello() string {
 	return "replica"
 }
 
-// Info returns the lines of INFO replication.
-func (s Status) Info() []string {
+// Info returns the lines of INFO replication. priority is the node's replica-priority.
+func (s Status) Info(priority int64) []string {
 	lines := []string{"role:master"}
 	if !s.IsMaster {
-		lines = s.replicaInfo()
+		lines = s.replicaInfo(priority)
 	}
 	lines = append(lines, fmt.Sprintf("connected_slaves:%d", len(s.replicas)))
 	for i, replica := range s.replicas {
@@ -106,7 +106,7 @@ func (s Status) Info() []string {
 	return append(lines, fmt.Sprint("master_repl_offset:", s.offset(s.self)))
 }
 
-func (s Status) replicaInfo() []string {
+func (s Status) replicaInfo(priority int64) []string {
 	host, port := s.master.hostPort()
 	seconds := strconv.Itoa(int(s.silence.Seconds()))
 	lines := []string{"role:slave", "master_host:" + host, "master_port:" + strconv.Itoa(port)}
@@ -123,7 +123,7 @@ func (s Status) replicaInfo() []string {
 	if s.witness { // as a replica of Redis that is neither promoted nor shown to clients
 		return append(lines, "slave_priority:0", readOnly, "replica_announced:0", "ringraft_witness:1")
 	}
-	return append(lines, "slave_priority:100", readOnly)
+	return append(lines, fmt.Sprint("slave_priority:", priority), readOnly)
 }
 
 // Reply writes the reply to ROLE.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/portrange"
+	"github.com/ringraft/ringraft/placement/roster"
 )
 
 // This file decides which ports are listed as nodes of a Redis Cluster, and which of them as replicas.
@@ -35,9 +36,10 @@ type member struct {
 	inRange        bool
 	hosted         []uint64 // the groups whose replicas have this port
 
-	down    bool
+	down    bool // no node reaches it
+	serves  bool // this node and all leaders reach it, and its port is not blocked
 	leaving bool // its node is not to stay in the cluster
-	stays   bool // it is up, and neither starts, stops nor leaves, and is no witness
+	stays   bool // it serves, and neither starts, stops nor leaves, and is no witness
 
 	groups   []uint64  // of which it is the master
 	term     uint64    // the highest of these
@@ -65,14 +67,16 @@ func (v *View) addMembers(self Port) {
 func (v *View) addPorts(node placement.Node, hosted []uint64, self Port) {
 	known := v.Roster.Members[node.ID]
 	address := known.Redis
+	kind := roster.RedisPort
 	var table portrange.Table
 	if self.Cluster {
 		address = known.RedisCluster
+		kind = roster.ClusterPort
 		table = known.Ports.With(hosted)
 	}
 	host, digits, _ := net.SplitHostPort(address) // Atoi fails too
 	first, err := strconv.Atoi(digits)
-	if err != nil || known.Down && !self.Cluster {
+	if err != nil || known.Down && !known.Running && !self.Cluster {
 		return
 	}
 	byIndex := make([][]uint64, max(len(table), 1))
@@ -86,9 +90,10 @@ func (v *View) addPorts(node placement.Node, hosted []uint64, self Port) {
 			continue
 		}
 		m := &member{Port: port, id: port.ID(), host: host, zone: node.Zone, number: first + index, inRange: len(table) > 0, hosted: groups}
-		m.down = known.Down
+		m.down = known.Down && !known.Running
+		m.serves = known.Serves(kind)
 		m.leaving = node.State != placement.Member
-		m.stays = known.Ready && !m.down && !m.leaving && !node.Witness
+		m.stays = known.Ready && m.serves && !m.leaving && !node.Witness
 		v.members = append(v.members, m)
 		v.byNode[node.ID] = append(v.byNode[node.ID], m)
 		if port == self {

@@ -78,7 +78,7 @@ func (v *View) lineOf(m *member) string {
 	if m == v.self {
 		flags = "myself," + flags
 	}
-	if m.down {
+	if m.down || m.master != nil && !m.serves {
 		flags += ",fail"
 		link = "disconnected"
 	}
@@ -188,7 +188,7 @@ func (v *View) writeShardNode(r *wire.Reply, m *member, role string, offset uint
 
 func (m *member) health() string {
 	switch {
-	case m.down:
+	case m.down || m.master != nil && !m.serves:
 		return "fail"
 	case m.Cluster && m.master != nil && !m.stays:
 		return "loading"

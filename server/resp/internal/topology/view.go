@@ -44,7 +44,7 @@ type View struct {
 type owner struct {
 	group   uint64
 	master  *member
-	holders []*member // those with a warm replica that are up, in the order of preference
+	holders []*member // those with a warm replica that serve, in the order of preference
 	led     bool      // the group has a leader
 	standIn bool      // the master is not that leader
 }
@@ -95,9 +95,9 @@ func (v *View) Complete() bool { return len(v.shares) > 0 }
 func (v *View) newOwner(id uint64) *owner {
 	group, _ := v.Map.Group(id)
 	leader := v.Roster.Leaders[id]
-	o := &owner{group: id, master: v.portOf(leader.Node, id), led: v.Roster.Leader(id) != ""}
+	o := &owner{group: id, master: v.portOf(leader.Node, id), led: v.Roster.MayStillLead(leader)}
 	for _, replica := range slices.Concat(group.Replicas, group.Readers) {
-		if holder := v.portOf(replica.Node, id); holder != nil && !holder.down && !group.IsCold(replica.Node) {
+		if holder := v.portOf(replica.Node, id); holder != nil && holder.serves && !group.IsCold(replica.Node) {
 			o.holders = append(o.holders, holder)
 		}
 	}

@@ -192,3 +192,28 @@ func TestARemovedNodeRedirectsToTheLastMasters(t *testing.T) {
 		t.Errorf("it answers %v", err)
 	}
 }
+
+func TestNoClientIsSentToANodeThatCannotServeIt(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		reach map[string]roster.Reach
+		want  string
+	}{
+		"a replica is cut off from the leader": {map[string]roster.Reach{"n3": {CutOff: true}}, "0-16383 n1 n2"},
+		"its port is blocked":                  {map[string]roster.Reach{"n3": {Blocked: [3]string{roster.ClusterPort: "timeout"}}}, "0-16383 n1 n2"},
+		"only its plain port is":               {map[string]roster.Reach{"n3": {Blocked: [3]string{roster.RedisPort: "timeout"}}}, "0-16383 n1 n2 n3"},
+		"this node is cut off from the leader": {map[string]roster.Reach{"n1": {Down: true, Running: true}, "n2": {CutOff: true}}, "0-16383 n1 n3"},
+	} {
+		m, known := clusterLedBy(op.RedisHash, "n1")
+		for node, reach := range test.reach {
+			member := known.Members[node]
+			member.Reach = reach
+			known.Members[node] = member
+		}
+		known.Leaders[1] = roster.Leader{Node: "n1", Former: test.reach["n1"].Down}
+		v := NewView(m, known, Port{Node: "n2", Cluster: true})
+		if got := shown(v); got != test.want || fmt.Sprint(v.Redirect(0, false)) != "MOVED 0 n1:7000" {
+			t.Errorf("%s: %s and %v, want %s and a redirect to n1", name, got, v.Redirect(0, false), test.want)
+		}
+	}
+}

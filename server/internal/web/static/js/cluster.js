@@ -1,8 +1,9 @@
-// The cluster page: nodes, groups, moves and events.
+// The cluster page: nodes, links, groups, moves and events.
 
 import { colorOf, swatch } from "./chart.js";
 import { $, make, rows, say, shape, tag, update } from "./dom.js";
 import { count, plural, size } from "./format.js";
+import { drawNetwork } from "./network.js";
 
 /** @import { ClusterNode, State } from "./live.js" */
 
@@ -49,6 +50,8 @@ export function draw(state) {
   $("changes").hidden = state.changes.length === 0;
   update($("moves"), state.changes.map((c) => make("li", {}, `${c.text} `, make("progress", { "aria-label": "progress", max: c.total || 1, value: c.total ? c.done : 0 }))));
   update($("events"), state.events.map((e) => make("li", {}, make("time", { class: "quiet" }, new Date(e.time).toLocaleString("sv")), e.text)));
+  update($("notices"), state.notices.map((notice) => make("li", {}, notice)));
+  drawNetwork(state.network);
   drawRing(state);
 }
 

@@ -17,6 +17,8 @@
  * @property {string} state
  * @property {string} summary
  * @property {string[]} problems
+ * @property {string[]} notices
+ * @property {import("./network.js").Matrix} network
  * @property {ClusterNode[]} nodes
  * @property {{id: number, leader: string, followers: string[], cold: string[], waking: string[], keys: number, bytes: number, lag: number}[]} groups
  * @property {{last: number, group: number}[]} slots

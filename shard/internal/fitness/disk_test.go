@@ -1,8 +1,7 @@
-package health
+package fitness
 
 import (
 	"context"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -36,12 +35,11 @@ func slowUntil(end, took time.Duration) func(time.Duration) time.Duration {
 
 func always(took time.Duration) func(time.Duration) time.Duration { return slowUntil(time.Hour, took) }
 
-// watch returns the times at which Yields changed within three minutes, and the number of probes.
+// watch returns the times at which the fault came or went within three minutes, and the number of probes.
 func (d testDisk) watch(t *testing.T) (changes []time.Duration, probes int) {
 	start := time.Now()
 	var writes, total atomic.Int64
-	w := &DiskWatch{
-		Log:    slog.New(slog.DiscardHandler),
+	w := &diskWatch{DiskConfig: DiskConfig{
 		Writes: func() (int64, time.Duration) { return writes.Load(), time.Duration(total.Load()) },
 		Probe: func() error {
 			probes++
@@ -56,8 +54,8 @@ func (d testDisk) watch(t *testing.T) (changes []time.Duration, probes int) {
 			}
 			return statuses
 		},
-		OnLag: func() {},
-	}
+	}}
+	yields := func() bool { return w.fitness().Fault != "" }
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	var writer sync.WaitGroup
@@ -72,9 +70,9 @@ func (d testDisk) watch(t *testing.T) (changes []time.Duration, probes int) {
 		}
 	})
 	for tasks.Pause(ctx, samplePeriod) {
-		before := w.Yields()
+		before := yields()
 		w.check(ctx, d.cpuWait)
-		if w.Yields() != before {
+		if yields() != before {
 			changes = append(changes, time.Since(start))
 		}
 	}
@@ -121,7 +119,7 @@ func TestAnIdleDiskRecoversAfterAMinute(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		changes, _ := testDisk{sync: slowUntil(90*time.Second, 200*ms), neighbours: []time.Duration{ms, ms}, pause: time.Hour}.watch(t)
-		if len(changes) != 2 || changes[1].Round(10*time.Second) != 90*time.Second+wellFor {
+		if len(changes) != 2 || changes[1].Round(10*time.Second) != 90*time.Second+firstHold {
 			t.Errorf("the verdict changes at %v, want at the start and a minute after the 90 s", changes)
 		}
 	})

@@ -1,15 +1,12 @@
-package health
+package fitness
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op/clusterop"
-	"github.com/ringraft/ringraft/internal/sys/tasks"
-	"github.com/ringraft/ringraft/shard/internal/consensus"
 )
 
 // This file finds out whether a node's disk is far slower than those of its neighbours.
@@ -17,9 +14,9 @@ import (
 //  1. A sample is the mean time of the writes of one period.
 //  2. A slow sample counts only if a probe of the disk is slow too, and if the process gets the CPU.
 //  3. After slow samples for slowFor, the node compares itself with its neighbours. It lags if a majority is much faster.
-//  4. It stops lagging after wellFor without such a streak. Probes stand in for writes, so an idle node recovers too.
+//  4. It stops lagging some time after the last such streak, see finding.go. Probes stand in for writes, so an idle node recovers too.
 //
-// A fast disk costs neither probes nor calls. See docs/decisions/0100-slow-machines.md.
+// A fast disk costs neither probes nor calls.
 
 const (
 	samplePeriod = 300 * time.Millisecond
@@ -31,32 +28,32 @@ const (
 	slowFor     = 2 * time.Second
 	// lagFactor is how many times faster the neighbours must be.
 	lagFactor = 5
-	wellFor   = time.Minute
 	// sampleLife is how long a sample or a comparison says something about the present.
 	sampleLife = 10 * time.Second
 	// compareTimeout is how long a comparison waits for a silent neighbour.
 	compareTimeout = 300 * time.Millisecond
 )
 
-// DiskWatch judges the disk of a node. It needs Run. Any goroutine may ask it.
-type DiskWatch struct {
-	Log          *slog.Logger
+// DiskConfig has what the comparison of disks needs.
+type DiskConfig struct {
 	Writes       func() (count int64, took time.Duration) // since the start
 	Probe        func() error                             // syncs a small write
 	Stalling     func() bool                              // the disk is slow by any standard, see storage.Dir.Slow
 	Snapshotting func() bool
 	Neighbours   func(context.Context) []clusterop.NodeStatus // asks the other nodes
-	OnLag        func()                                       // must not block
+}
 
-	lags       atomic.Bool
+// diskWatch judges the disk of a node. One goroutine calls check, and any may call the other methods.
+type diskWatch struct {
+	DiskConfig
+	finding    finding
 	recent     atomic.Pointer[diskSample] // a moving average
 	sharedSlow atomic.Pointer[time.Time]  // when the neighbours were last found to be slow too
 
-	// Run owns these.
+	// check owns these.
 	writes    int64
 	took      time.Duration
-	streak    []diskSample // slow samples in a row
-	lastLag   time.Time
+	streak    []diskSample  // slow samples in a row
 	fastAgain time.Duration // while it lags, a sample below this is fast
 }
 
@@ -65,18 +62,24 @@ type diskSample struct {
 	took time.Duration
 }
 
-// Slow reports whether the disk needs attention. No other node hands its leadership to this one then.
-func (w *DiskWatch) Slow() bool { return w.lags.Load() || w.Stalling() }
+func (w *diskWatch) lags() bool { return w.finding.current().Fault != "" }
 
-// Yields reports whether this node should hand its leadership over. That is of no use if the other disks are as slow.
-func (w *DiskWatch) Yields() bool {
+func (w *diskWatch) slow() bool { return w.lags() || w.Stalling() }
+
+// fitness has no fault if the other disks are as slow.
+func (w *diskWatch) fitness() clusterop.Fitness {
 	compared := w.sharedSlow.Load()
-	allSlow := compared != nil && time.Since(*compared) < sampleLife
-	return w.Slow() && !allSlow
+	switch {
+	case compared != nil && time.Since(*compared) < sampleLife:
+		return clusterop.Fitness{}
+	case !w.lags() && w.Stalling():
+		return clusterop.Fitness{Fault: clusterop.SlowDisk, Reason: "each write to its disk takes over half a second"}
+	}
+	return w.finding.current()
 }
 
-// WriteTime returns how long recent writes took, at least 1 µs. It is 0 if there were none.
-func (w *DiskWatch) WriteTime() time.Duration {
+// writeTime returns how long recent writes took, at least 1 µs. It is 0 if there were none.
+func (w *diskWatch) writeTime() time.Duration {
 	recent := w.recent.Load()
 	if recent == nil || time.Since(recent.at) > sampleLife {
 		return 0
@@ -84,20 +87,8 @@ func (w *DiskWatch) WriteTime() time.Duration {
 	return max(recent.took, time.Microsecond)
 }
 
-// Run takes samples until ctx ends.
-func (w *DiskWatch) Run(ctx context.Context) {
-	for {
-		pause := consensus.UntilNext(samplePeriod)
-		due := time.Now().Add(pause)
-		if !tasks.Pause(ctx, pause) {
-			return
-		}
-		w.check(ctx, time.Since(due))
-	}
-}
-
 // check takes one sample. cpuWait is how long the goroutine had to wait for the CPU. Writes wait as long, several times each.
-func (w *DiskWatch) check(ctx context.Context, cpuWait time.Duration) {
+func (w *diskWatch) check(ctx context.Context, cpuWait time.Duration) {
 	began := time.Now()
 	lateness := startTimer(samplePeriod)
 	took, ok := w.sample()
@@ -106,7 +97,8 @@ func (w *DiskWatch) check(ctx context.Context, cpuWait time.Duration) {
 		return
 	}
 	if took-2*cpuWait < w.limit() {
-		w.noteFast()
+		w.streak = nil
+		w.finding.relieve()
 		return
 	}
 	w.streak = append(w.streak, diskSample{began, took})
@@ -135,14 +127,14 @@ func startTimer(after time.Duration) (lateness func() time.Duration) {
 }
 
 // sample returns false if the disk is idle, and not under suspicion.
-func (w *DiskWatch) sample() (took time.Duration, ok bool) {
+func (w *diskWatch) sample() (took time.Duration, ok bool) {
 	mean, written := w.meanWrite()
 	if written {
 		w.publish(mean)
 		if mean < w.limit() {
 			return mean, true
 		}
-	} else if len(w.streak) == 0 && !w.lags.Load() {
+	} else if len(w.streak) == 0 && !w.lags() {
 		return 0, false
 	}
 	began := time.Now()
@@ -151,7 +143,7 @@ func (w *DiskWatch) sample() (took time.Duration, ok bool) {
 }
 
 // meanWrite returns the mean time of the writes that have ended since the last call.
-func (w *DiskWatch) meanWrite() (mean time.Duration, written bool) {
+func (w *diskWatch) meanWrite() (mean time.Duration, written bool) {
 	writes, took := w.Writes()
 	if writes == w.writes {
 		return 0, false
@@ -162,17 +154,17 @@ func (w *DiskWatch) meanWrite() (mean time.Duration, written bool) {
 	return mean, true
 }
 
-func (w *DiskWatch) publish(mean time.Duration) {
-	if before := w.WriteTime(); before > 0 {
+func (w *diskWatch) publish(mean time.Duration) {
+	if before := w.writeTime(); before > 0 {
 		mean = (mean + before) / 2
 	}
 	w.recent.Store(&diskSample{time.Now(), mean})
 }
 
 // limit returns the time from which a sample is slow.
-func (w *DiskWatch) limit() time.Duration {
+func (w *diskWatch) limit() time.Duration {
 	switch {
-	case w.lags.Load():
+	case w.lags():
 		return w.fastAgain
 	case w.Snapshotting():
 		return slowDuringSnapshot
@@ -180,37 +172,25 @@ func (w *DiskWatch) limit() time.Duration {
 	return slowSample
 }
 
-func (w *DiskWatch) noteFast() {
-	w.streak = nil
-	if w.lags.Load() && time.Since(w.lastLag) >= wellFor {
-		w.lags.Store(false)
-		w.Log.Info("the disk is fast again, and this node may lead")
-	}
-}
-
 // compare judges a streak whose fastest sample took own.
-func (w *DiskWatch) compare(ctx context.Context, own time.Duration) {
+func (w *diskWatch) compare(ctx context.Context, own time.Duration) {
 	usual, known := w.majorityTime(ctx)
 	if known {
 		w.fastAgain = max(slowSample, lagFactor*usual) / 2 // half, so that a disk near the limit does not flap
 	}
-	w.lastLag = time.Now()
+	w.finding.prolong()
 	switch {
 	case !known:
 	case own < lagFactor*usual:
 		w.sharedSlow.Store(new(time.Now()))
 	default:
 		w.sharedSlow.Store(nil)
-		lagged := w.lags.Swap(true)
-		if !lagged {
-			w.Log.Info("the disk is far slower than those of other nodes, so they will lead", "reason", "a sync takes "+own.Round(time.Millisecond).String())
-			w.OnLag()
-		}
+		w.finding.raise(clusterop.SlowDisk, "a sync of its disk takes "+milliseconds(own)+", and "+milliseconds(usual)+" at other nodes")
 	}
 }
 
 // majorityTime returns how fast a majority writes without this node. Nodes without recent writes do not count.
-func (w *DiskWatch) majorityTime(ctx context.Context) (_ time.Duration, known bool) {
+func (w *diskWatch) majorityTime(ctx context.Context) (_ time.Duration, known bool) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	var times []time.Duration

@@ -1,0 +1,123 @@
+package fitness
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/sys/bytesize"
+)
+
+// This file compares the links of two voters of a group. It has no state.
+//
+// A commit waits for the slowest link to the nearest majority. That link's cost is its round trip, with a share of lossCost for its loss.
+
+const (
+	// lossCost is about what a lost packet costs a write: TCP waits 200 ms, and a write crosses the link several times.
+	lossCost = 500 * time.Millisecond
+	// Another voter is clearly better if its cost is lower by leastGain, and by costFactor.
+	leastGain  = 10 * time.Millisecond
+	costFactor = 2
+	// headroom is how many times this node's traffic the other voter must have carried in a test. Otherwise the load may be the cause, and
+	// would follow the leadership.
+	headroom = 3
+)
+
+// Measurement describes the link that a voter's commits would wait for.
+type Measurement struct {
+	Link       clusterop.Link `codec:"link"`       // zero if the voter reaches no majority
+	Throughput int64          `codec:"throughput"` // in a test, in bytes a second
+}
+
+func (m Measurement) known() bool { return m.Link.RoundTrip > 0 }
+
+func (m Measurement) roundTrip() time.Duration {
+	return time.Duration(m.Link.RoundTrip) * time.Microsecond
+}
+
+// rise returns by how much the round trip is longer than it was.
+func (m Measurement) rise() time.Duration {
+	return time.Duration(m.Link.RoundTrip-m.Link.Floor) * time.Microsecond
+}
+
+// The doubt of an estimate is added to the lost packets. It matters only if there are few packets.
+const (
+	atLeast    = -1
+	asMeasured = 0
+	atMost     = 1
+)
+
+// loss returns that of the worse direction.
+func (m Measurement) loss(doubt int64) (share float64) {
+	for _, packets := range []clusterop.Packets{m.Link.Out, m.Link.Back} {
+		if packets.Sent > 0 {
+			packets.Lost += doubt
+			share = max(share, packets.Loss())
+		}
+	}
+	return share
+}
+
+func (m Measurement) lossCost(doubt int64) time.Duration {
+	return time.Duration(m.loss(doubt) * float64(lossCost))
+}
+
+func (m Measurement) cost(doubt int64) time.Duration { return m.roundTrip() + m.lossCost(doubt) }
+
+func byCost(a, b Measurement) int { return cmp.Compare(a.cost(asMeasured), b.cost(asMeasured)) }
+
+// commitLink chooses among the links to all other voters of a group.
+func commitLink(links []Measurement) Measurement {
+	needed := (len(links) + 1) / 2
+	working := slices.DeleteFunc(slices.Clone(links), func(m Measurement) bool { return !m.known() })
+	if needed == 0 || len(working) < needed {
+		return Measurement{}
+	}
+	slices.SortFunc(working, byCost)
+	return working[needed-1]
+}
+
+// isSuspect reports whether another voter could be clearly better at all.
+func (m Measurement) isSuspect() bool { return m.known() && m.cost(atLeast) >= leastGain }
+
+// isBeatenBy reports whether another voter is clearly better, with a doubt about its loss.
+func (m Measurement) isBeatenBy(rival Measurement, doubt int64) bool {
+	own, other := m.cost(atLeast), rival.cost(doubt)
+	return m.known() && rival.known() && own-other >= leastGain && own >= costFactor*other
+}
+
+// fault names the cause of a high cost. traffic is that of the node, in bytes a second.
+func (m Measurement) fault(traffic int64) clusterop.Fault {
+	switch {
+	case m.lossCost(atLeast) >= leastGain:
+		return clusterop.PacketLoss
+	case costFactor*m.rise() < m.roundTrip():
+		return clusterop.Distance
+	case m.Throughput > 0 && m.Throughput < traffic:
+		return clusterop.NarrowLink
+	}
+	return clusterop.Delay
+}
+
+// reason describes a fault, in comparison with a better node.
+func (m Measurement) reason(fault clusterop.Fault, traffic int64, rival string, better Measurement) string {
+	roundTrips := fmt.Sprintf("a round trip to a majority takes %s, and %s from %s", milliseconds(m.roundTrip()), milliseconds(better.roundTrip()), rival)
+	switch fault {
+	case clusterop.PacketLoss:
+		return fmt.Sprintf("its links lose %.0f%% of the packets, and those of %s %.0f%%", 100*m.loss(asMeasured), rival, 100*better.loss(asMeasured))
+	case clusterop.NarrowLink:
+		return fmt.Sprintf("its links are full at %s/s: %s", bytesize.Format(traffic), roundTrips)
+	case clusterop.Distance:
+		return "it is far away: " + roundTrips
+	}
+	return "its links have become slow: " + roundTrips
+}
+
+func milliseconds(d time.Duration) string {
+	if d < 10*time.Millisecond {
+		return fmt.Sprintf("%.1f ms", d.Seconds()*1000)
+	}
+	return fmt.Sprintf("%d ms", d.Milliseconds())
+}
