@@ -34,7 +34,7 @@ func TestStatusJoinsTheMapAndTheNodesAnswers(t *testing.T) {
 		{Node: "n3", State: "down"},
 	}))
 	const few = "group 2 has too few replicas: stop no node until they are copied; if there are too few nodes, add some, or lower the setting replicas"
-	want := `{"state":"degraded","summary":"degraded: ` + few + `","problems":["` + few + `","n3 does not answer; start it again",` +
+	want := `{"state":"degraded","summary":"degraded: ` + few + `","problems":["` + few + `","n3 does not answer; check the network, and whether it runs",` +
 		`"n2 is stopping: stop no other node until it is back","n2 has not caught up with the meta group yet: stop no other node",` +
 		`"n1 has not caught up with group 1 yet: stop no other node"],` +
 		`"cluster_id":"c","hash":"xxhash","epoch":9,"nodes":[` +
@@ -179,6 +179,11 @@ func inStates(m placement.Map, states ...string) (nodes []clusterop.NodeStatus) 
 			}
 			if state != "down" {
 				status.Replicas = append(status.Replicas, r)
+			}
+		}
+		for j, other := range states {
+			if other == "down" && state != "down" {
+				status.Links = append(status.Links, clusterop.Link{To: m.Nodes[j].ID, Error: "connection refused", Refused: true})
 			}
 		}
 		nodes = append(nodes, status)

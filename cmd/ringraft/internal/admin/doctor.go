@@ -98,7 +98,7 @@ func (r *report) diagnose(m placement.Map) {
 		r.Forecast = new(census.NewForecast(m, r.Nodes).Curve)
 	}
 	r.Traffic = newTraffic(m, r.Nodes)
-	r.Findings = slices.Concat(r.Findings, findings(m, r.Nodes), r.Traffic.findings(m), r.Traffic.idleNodes(m, r.Status), smallRanges(r.Nodes))
+	r.Findings = slices.Concat(r.Findings, r.Status.Notices, findings(m, r.Nodes), r.Traffic.findings(m), r.Traffic.idleNodes(m, r.Status), smallRanges(r.Nodes))
 	for _, gain := range r.Compression {
 		r.Findings = append(r.Findings, gain.finding())
 	}

@@ -25,8 +25,8 @@ func clusterDrainCommand(con *console.Console) *cli.Command {
 		Description: `Moves the replicas of NODE to other nodes, while the cluster stays online. Waits until that is done.
 Ctrl-C stops waiting, but not the drain. Afterwards, remove the node, or cancel the drain with undrain. To restart a node, just stop it: that needs no drain.
 
-With --leaders, only the leaderships move, and the node stays. Use it for a slow node, or before
-maintenance.
+With --leaders, only the leaderships move, and the node stays. Use it before maintenance. To keep
+leaders away for good, see cluster priority.
 
 Exit code 2: the other nodes cannot take the replicas. 5: it was not done within --wait.
 

@@ -47,6 +47,7 @@ func someOf(names []string) string { return strings.Join(abridged(names, shownNa
 // writeOverview is writeStatus with totals in place of the tables.
 func writeOverview(w io.Writer, doc StatusDocument) error {
 	doc.Problems = abridged(doc.Problems, shownProblems)
+	doc.Notices = abridged(doc.Notices, shownNotes)
 	memory := *doc.Memory
 	memory.Notes = abridged(memory.Notes, shownNotes)
 	doc.Memory = &memory

@@ -142,7 +142,7 @@ locks that were broken: the last 1,000 events, the oldest first.
 JSON: a line per event, {"number","time","event",...}. time is in ms since the Unix epoch.
 event is cluster-formed, node-joined, node-leaving, node-staying, node-lost, node-removed,
 change-begun, change-done, change-given-up, group-recovered, level-raised, setting-changed,
-readers-changed, restore-begun, restore-done, restore-given-up, lock-broken or role-changed.
+readers-changed, restore-begun, restore-done, restore-given-up, lock-broken, role-changed or handed-over.
 The other fields are those that the event needs: node, group, from, to, nodes, why, setting,
 value, lock, token.
 
