@@ -153,6 +153,11 @@ zones:
   # sharing a machine. RINGRAFT_ZONE in environment replaces the label.
   label: topology.kubernetes.io/zone
 
+# Where leaders belong: Redis's replica-priority by the name of a pod or a zone. The default is 100. Sound nodes with the lowest
+# number lead, and a node with 0 leads only while no other can.
+#   replicaPriorities: {eu-west-1a: 10, ringraft-2: 0}
+replicaPriorities: {}
+
 # More flags of "ringraft server", and other variables:
 #   RINGRAFT_MAXMEMORY_POLICY: volatile-lru
 #   AWS_SECRET_ACCESS_KEY: {valueFrom: {secretKeyRef: {name: s3, key: secret}}}

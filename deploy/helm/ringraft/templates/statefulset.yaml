@@ -194,6 +194,9 @@ spec:
             {{- if .Values.cache }}{{ $_ := set $env "RINGRAFT_CACHE" "true" }}{{ end }}
             {{- if .Values.compress }}{{ $_ := set $env "RINGRAFT_COMPRESS" "true" }}{{ end }}
             {{- with .Values.downAfter }}{{ $_ := set $env "RINGRAFT_DOWN_AFTER" . }}{{ end }}
+            {{- $priorities := list }}
+            {{- range $name, $priority := .Values.replicaPriorities }}{{ $priorities = append $priorities (printf "%s=%d" $name (int64 $priority)) }}{{ end }}
+            {{- with $priorities }}{{ $_ := set $env "RINGRAFT_REPLICA_PRIORITY" (join "," .) }}{{ end }}
             {{- if $choosesMode }}{{ $_ := set $env "RINGRAFT_PROTECTED_MODE" (ternary "yes" "no" (eq (toString .Values.protectedMode) "true")) }}{{ end }}
             {{- with .Values.slots }}{{ $_ := set $env "RINGRAFT_SLOTS" . }}{{ end }}
             {{- if $archive.location }}
