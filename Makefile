@@ -177,7 +177,7 @@ bench-front: TIME = 1s
 bench-front: OUT = bench-out/front.json
 bench-front: bench-peers ## measure only the cost of the Redis protocol
 
-# bench-tests runs the tests that measure, see integration/peers/README.md. They compare with the server REDIS. It takes about half an hour.
+# bench-tests runs the tests that measure, see integration/peers/README.md. They compare with the server REDIS. It takes about forty minutes.
 REDIS ?= $(or $(RINGRAFT_ORACLE),$(shell command -v redis-server))
 MEASURING = test -count=1 -v -timeout 0
 bench-tests: ## run the tests that measure
@@ -186,6 +186,7 @@ bench-tests: ## run the tests that measure
 	go $(MEASURING) ./integration/process/fronts -run '^TestTenantsDoNotHurtEachOther$$' -tenants 20s
 	go $(MEASURING) ./integration/process -run '^TestGapAfterAKill$$' -long
 	go -C integration/redisclients $(MEASURING) -run '^TestHitRate$$' -hit-requests 600000 -redis=$(REDIS)
+	go -C integration/redisclients $(MEASURING) -run '^TestNetworkTable$$' -network-table -compare-redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestRuleSpeed$$' -rule-rounds 15
 	go -C integration/redisclients $(MEASURING) -run '^TestCacheSpeed$$' -cache-rounds 9 -redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestMigrateImportSpeed$$' -import-mb 1000

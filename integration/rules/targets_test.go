@@ -16,7 +16,7 @@ import (
 // optionFlags only vary a test that runs without them, or make it rewrite its expected results.
 var optionFlags = []string{
 	"update", "record", "release",
-	"attack", "before", "compression-values", "every", "failovers", "features", "figures", "grow-from", "items", "program", "programs", "recovery", "rounds",
+	"attack", "before", "compression-values", "every", "failovers", "fault-time", "features", "figures", "grow-from", "items", "program", "programs", "recovery", "rounds",
 	"seed", "shared-mib", "siege-memory", "waiting", "witness-rounds",
 }
 
