@@ -13,7 +13,7 @@
 //   - A gauge sends nothing, and starts no goroutine.
 //   - It keeps the samples of lossWindow, and at most maxSamples.
 //
-// See docs/decisions/0100-slow-machines.md.
+// See docs/decisions/0126-fitness.md.
 package linkgauge
 
 import (

@@ -17,5 +17,5 @@
 //   - A sound node sends no call, and tests no link.
 //   - Safety never depends on a rank.
 //
-// See docs/decisions/0100-slow-machines.md.
+// See docs/decisions/0126-fitness.md.
 package fitness
