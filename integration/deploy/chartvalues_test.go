@@ -43,6 +43,7 @@ func checkChartValues(t *testing.T) {
 			`image: "ringraft:` + strings.TrimPrefix(server.Version(), "v") + `"`,
 			"storage: 15Gi", "{name: tmp, mountPath: /tmp}", "{name: tmp, emptyDir: {}}",
 		}, []string{"subPath", "WARNING", "RINGRAFT_ARCHIVE", "envFrom", "NetworkPolicy", "cert-manager", "memory: 2Gi", "7000", "RINGRAFT_SLOTS", "matchExpressions", "kind: Job"}},
+		"priorities": {"replicaPriorities: {zone-a: 10, ringraft-2: 0}", []string{`RINGRAFT_REPLICA_PRIORITY, value: "ringraft-2=0,zone-a=10"`}, nil},
 		"the cluster port": {
 			"{redisCluster: {enabled: true}, networkPolicy: {enabled: true}}",
 			[]string{`RESP_CLUSTER, value: "0.0.0.0:7000"`, "containerPort: 7000", "targetPort: redis-cluster", "{port: 7000}"}, []string{"RINGRAFT_SLOTS", "WARNING", "7001"},

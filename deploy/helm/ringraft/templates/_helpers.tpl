@@ -239,7 +239,8 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{- $others := list "global" "enabled" "nodes" "initialNodes" "replicas" "groups" "slots" "insecure" "protectedMode" "password" "redisTLS" "users" "adminSecret"
   "archive" "resources" "maxBytes" "terminationGracePeriodSeconds" "clusterDomain" "environment" "envFrom" "networkPolicy"
   "nodeSelector" "tolerations" "podAnnotations" "affinity" "priorityClassName" "extraVolumes" "extraVolumeMounts"
-  "recovery" "serviceAccountName" "podLabels" "witness" "downAfter" "memoryCopies" "cache" "compress" "pruneUsers" "minReadySeconds" "topologySpreadConstraints" }}
+  "recovery" "serviceAccountName" "podLabels" "witness" "downAfter" "memoryCopies" "cache" "compress" "pruneUsers" "minReadySeconds" "topologySpreadConstraints"
+  "replicaPriorities" }}
 {{- $unknown := list }}
 {{- range $name, $value := .Values }}
 {{- if not (or (hasKey $fields $name) (has $name $others)) }}
