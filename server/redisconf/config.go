@@ -38,6 +38,7 @@ type Config struct {
 
 	Renamed     map[string]string // the new names of commands, or ""; in lower case
 	MinReplicas int
+	Zone        string
 
 	Daemonize bool
 	Systemd   bool // send notifications to systemd, if it listens

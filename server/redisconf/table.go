@@ -64,6 +64,7 @@ func appliedRows() []row {
 			field(between(0, math.MaxInt32), func(c *Config) *int { return &c.MinReplicas })),
 		apply("timeout", "", nodeSetting("timeout", between(0, math.MaxInt32))),
 		apply("replica-priority slave-priority", "it [says where leaders belong](nodes.md#where-leaders-belong), also without a failover", nodeSetting("replica-priority", between(0, math.MaxInt32))),
+		apply("availability-zone", "it is the node's [zone](nodes.md#zones-and-machines)", field(text, func(c *Config) *string { return &c.Zone })),
 		apply("tcp-keepalive", "it [applies to all client ports](settings.md#idle-connections), and its default is 60", nodeSetting("tcp-keepalive", between(0, math.MaxInt32))),
 		apply("slowlog-log-slower-than commandlog-execution-slower-than", "", nodeSetting("slowlog-log-slower-than", between(-1, math.MaxInt))),
 		apply("slowlog-max-len commandlog-slow-execution-max-len", "a length over the node's limit is lowered", nodeSetting("slowlog-max-len", slowLogLength)),
@@ -118,7 +119,7 @@ func needlessRows() []row {
 			shutdown-*`),
 		skip("Raft replicates the data",
 			`repl-* replica-* slave-* cluster-* masteruser primaryuser min-replicas-max-lag min-slaves-max-lag
-			dual-channel-replication-enabled propagation-error-behavior availability-zone tls-client-* slot-migration-*`),
+			dual-channel-replication-enabled propagation-error-behavior tls-client-* slot-migration-*`),
 		{names: "masterauth primaryauth", treatment: needless, note: "only a node that [joins](#access) without a certificate uses it",
 			set: field(text, func(c *Config) *string { return &c.acl.ofMaster })},
 		skip("Ringraft has its own data structures",

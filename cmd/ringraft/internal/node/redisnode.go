@@ -43,6 +43,7 @@ func (n *redisNode) configure() error {
 	n.plan.AllowRemote = redisconf.NeedLogin(users) || n.cfg.ProtectedMode == "no"
 	n.plan.JoinPassword = cmp.Or(n.conf.JoinPassword(), n.cfg.RequirePass)
 	n.plan.NodeSettings = n.conf.NodeSettings
+	n.cfg.Zone = cmp.Or(n.conf.Zone, n.cfg.Zone)
 	if err := n.configurePorts(); err != nil {
 		return console.Usagef("%w", err)
 	}
@@ -157,7 +158,10 @@ func (n *redisNode) inDirectives(err error) error {
 		"Redis": firstPort, "RedisAlso": firstPort, "RedisPlain": "port", "UnixSocket": "unixsocket",
 		"RedisCert": "tls-cert-file", "RedisKey": "tls-key-file", "RedisCA": "tls-ca-cert-file",
 	}[wrong.Field]
-	if !isDirective {
+	switch {
+	case wrong.Field == "Zone" && n.conf.Zone != "":
+		name = "availability-zone"
+	case !isDirective:
 		name = variableOf(wrong.Field)
 	}
 	if wrong.Allow != "" {
