@@ -13,8 +13,10 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/integration/testkit/short"
+	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/shard/storage"
+	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/peer"
 )
 
@@ -163,6 +165,18 @@ func TestAllSentinelsNameTheNodeThatLeads(t *testing.T) {
 	if still != third {
 		t.Errorf("after the return of %s the master is %s, want still %s", second.cfg.ID, still.cfg.ID, third.cfg.ID)
 	}
+
+	t.Log("a priority moves the master, and all ports report it")
+	says(still.Redis(), "CONFIG SET replica-priority 0", "+OK +OK")
+	chosen, _ := agreedMaster(t, others...)
+	says(still.Redis(), "INFO replication", "slave_priority:0 ")
+	says(chosen.Sentinel(), "SENTINEL replicas mymaster", "slave-priority $1 0 ")
+	res := chosen.caller.Do(t.Context(), clusterop.SetPriority{Node: still.cfg.ID, Priority: 10}, caller.Options{User: access.System})
+	if res.Err != nil {
+		t.Fatal(res.Err)
+	}
+	says(still.Redis(), "CONFIG GET replica-priority", "$2 10 ")
+	says(still.Redis(), "ROLE", "master :")
 
 	t.Log("a master that stops has a successor")
 	if err := still.Close(); err != nil {

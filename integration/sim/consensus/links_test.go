@@ -206,3 +206,30 @@ func TestSimAFollowerThatLacksManyBytesIsBehind(t *testing.T) {
 		}
 	})
 }
+
+// Each node has a broken link to more nodes than an answer about all nodes may name.
+func TestSimAStatusOfAllNodesHasOnlyAFewLinksOfEach(t *testing.T) {
+	t.Parallel()
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		c := newSettledCluster(t, 7, 1, 3)
+		for _, node := range c.Without("n1") {
+			for _, other := range c.Without("n1") {
+				if node != other {
+					c.Fabric.CutOneWay(node, other)
+				}
+			}
+		}
+		time.Sleep(6 * time.Second)
+		var answers []clusterop.NodeStatus
+		err := op.DecodeDetail(c.At("n1", clusterop.Status{All: true}, op.Local).Detail, &answers)
+		if err != nil || len(answers) != 7 {
+			t.Fatalf("%d answers, %v", len(answers), err)
+		}
+		for _, s := range answers[1:] {
+			if own := c.StatusOf(s.Node).Links; len(s.Links) != 4 || !s.Links[3].Broken() || len(own) != 6 {
+				t.Errorf("%s has the links %v, of which %v are passed on; want 6, and 4 broken ones", s.Node, own, s.Links)
+			}
+		}
+		c.Fabric.HealAll()
+	})
+}
