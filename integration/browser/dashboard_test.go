@@ -45,6 +45,8 @@ func seed(t *testing.T, c *cluster) {
 }
 
 func readForecast(p *page, c *cluster) {
+	p.sees("#forecast-state", "No forecast: the policy evicts nothing")
+	c.say(p.t, "CONFIG SET maxmemory-policy allkeys-lru")
 	p.press("header", "Overview")
 	p.sees("#forecast-state", "No forecast: too few samples")
 	c.say(p.t, "MGET"+strings.Repeat(" user:001 user:002 user:003 user:none", 400))
