@@ -95,6 +95,8 @@ type Log interface {
 	Flushes(after uint64) (flushes []raftfsm.Flush, behind uint64)
 	// Retain keeps the entries from an index on, as long as the disk allows. At first, all are kept.
 	Retain(index uint64)
+	// DiskPressure signals that the disk may soon need the room of the retained entries.
+	DiskPressure() <-chan struct{}
 
 	// AppendBlank returns when an entry without commands is applied.
 	AppendBlank(ctx context.Context) error

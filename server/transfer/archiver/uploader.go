@@ -53,8 +53,20 @@ func (u *logUploader) run(ctx context.Context) {
 		}
 		complete = began
 		u.pending.Store(0)
-		await(ctx, u.hurry, time.Until(next))
+		u.awaitUpload(ctx, next)
 		hurried = time.Now().Before(next)
+	}
+}
+
+// awaitUpload waits until the next upload is due, somebody needs it, or the log may soon drop its entries.
+func (u *logUploader) awaitUpload(ctx context.Context, due time.Time) {
+	timer := time.NewTimer(time.Until(due))
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-u.hurry:
+	case <-u.log.DiskPressure():
+	case <-ctx.Done():
 	}
 }
 

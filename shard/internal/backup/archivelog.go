@@ -23,6 +23,8 @@ func (l archiveLog) StateBytes() int64   { return l.g.FSM.Stats().Bytes }
 func (l archiveLog) Retain(index uint64) { l.g.Raft.Retain(index) }
 func (l archiveLog) TakeSnapshot()       { l.g.Raft.Snapshot() }
 
+func (l archiveLog) DiskPressure() <-chan struct{} { return l.g.Raft.DiskPressure() }
+
 // Leads is false for the child of an unfinished split. If that is aborted, the next child gets the same id.
 func (l archiveLog) Leads() (context.Context, bool) {
 	term := l.g.Raft.LeaderContext()

@@ -96,8 +96,9 @@ func (c *compactor) maintain() {
 // savedSnapshot describes the newest snapshot.
 type savedSnapshot struct {
 	index uint64
-	bytes int64 // on disk
-	state int64 // the size of the state in it
+	bytes int64     // on disk
+	state int64     // the size of the state in it
+	ended time.Time // zero if Raft has restored it
 }
 
 // start runs a task in the background, unless one is running.
@@ -289,6 +290,9 @@ func (c *compactor) setTrailing() uint64 {
 }
 
 func (c *compactor) writeSnapshot() {
+	if c.host.disk.short.Load() {
+		c.logs.retention.pressure.Send()
+	}
 	trailing := c.setTrailing()
 	c.failed.Store(false)
 	countAgain := c.applied.forget()
@@ -320,7 +324,7 @@ func (c *compactor) snapshotWithinMemory() error {
 func (c *compactor) noteSaved(state int64) {
 	metas, err := c.store.Snapshots.List()
 	if err == nil && len(metas) > 0 { // otherwise the scrub finds the damage
-		c.saved.Store(&savedSnapshot{index: metas[0].Index, bytes: metas[0].Size, state: state})
+		c.saved.Store(&savedSnapshot{index: metas[0].Index, bytes: metas[0].Size, state: state, ended: time.Now()})
 	}
 }
 

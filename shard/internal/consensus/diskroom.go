@@ -4,7 +4,8 @@ import "sync/atomic"
 
 // Only a snapshot shortens a log, and it needs room beside the old one. So a node must take it before its logs have filled that room.
 // The disk is short when just the largest snapshot and the entries during it still fit. From then on, replicas take each snapshot that
-// frees enough, and keep no entries for stragglers.
+// frees enough, and keep no entries for stragglers. Entries that an archive lacks cannot be replaced, so they stay as long as the disk
+// keeps its reserve.
 //
 // A disk is roomy when it also has space for a backup and an archive. Only the surplus beyond that is spent on fewer writes: on longer
 // logs, and on spare segments (sparesegments.go). See docs/decisions/0005-snapshots-and-digests.md.
@@ -12,6 +13,8 @@ import "sync/atomic"
 const (
 	// diskMargin covers the segments that the log allocates in advance.
 	diskMargin = 64 << 20
+	// A small disk adds only 1/marginShare of its size to its reserve. It would otherwise never have one.
+	marginShare = 8
 	// marginSeconds of log growth cover the age of the last measurement.
 	marginSeconds = 2
 	// A snapshot on a short disk must free 1/worthShare of its size, and leastGain bytes. That bounds how often the state is written.
@@ -31,6 +34,7 @@ type diskRoom struct {
 	full  atomic.Bool // it takes no writes of clients
 
 	largest atomic.Int64 // bytes of the largest state
+	reserve atomic.Int64 // bytes that the next snapshot and the entries during it need
 	bounded bool         // see memoryfiles.go; it never changes
 
 	spares spareSegments
@@ -50,9 +54,20 @@ func (h *Host) checkDisk(open []*Replica) {
 	h.disk.short.Store(left < needed)
 	h.disk.full.Store(left < 0)
 	disk := h.cfg.Store
+	reserve := largest + largest/2 + min(diskMargin, disk.DiskSize()/marginShare)
+	if !h.disk.bounded { // otherwise entries wait for room
+		reserve += marginSeconds * growth
+	}
+	h.disk.reserve.Store(reserve)
 	surplus := left - needed - states - min(disk.DiskSize()/archiveShare, archiveMargin)
 	h.disk.tight.Store(surplus < 0)
 	disk.KeepSpare(min(surplus, h.disk.spares.useful(states, growth)))
+}
+
+// diskDeficit returns how many bytes the disk lacks for its reserve, or 0. A running snapshot has taken its part of that already.
+func (h *Host) diskDeficit() int64 {
+	reserve := max(h.disk.reserve.Load()-h.snapshots.written.Load(), 0)
+	return reserve - min(h.cfg.Store.Room().Writes, reserve)
 }
 
 // snapshotFreesDisk reports whether the disk is short, and a snapshot is much smaller than the old one and the log together.

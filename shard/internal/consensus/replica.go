@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/shard/internal/witness"
 )
@@ -215,6 +216,8 @@ func (r *Replica) openLog(c Config, conf *raft.Config) (err error) {
 	}, r.nudge)
 	r.logs.retention.most = c.Retention
 	r.logs.retention.entryBytes = r.store.EntryBytes
+	r.logs.retention.deficit = r.host.diskDeficit
+	r.logs.retention.pressure = tasks.NewSignal()
 	r.logs.writers.Workers, r.calls.Workers = r.host.workers, r.host.workers
 	dormant, err := loadDormancy(r.store)
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
+
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // This file lets an archive read a replica's log and snapshots.
@@ -19,11 +21,13 @@ const (
 	wholeEntryBytes = 2 << 20
 )
 
-// retention keeps entries that a snapshot has made needless, until an archive has them. Beyond a bound it keeps none: the archive needs
-// a new base then anyway.
+// retention keeps entries that a snapshot has made needless, until an archive has them. Beyond a bound, or if the disk needs their room, it
+// keeps none: the archive needs a new base then anyway.
 type retention struct {
 	most       func() int64             // bytes; nil keeps nothing
 	entryBytes func(index uint64) int64 // or 0 if the entry must be read for that
+	deficit    func() int64             // see Host.diskDeficit
+	pressure   tasks.Signal             // see Replica.DiskPressure
 	from       atomic.Uint64            // the first index to keep; 0 is all
 
 	mu       sync.Mutex
@@ -58,10 +62,24 @@ func (r *retention) spare(logs raft.LogStore, first, to uint64) uint64 {
 		m.bytes += size
 	}
 	r.exceeded = r.exceeded || m.bytes > most
-	if r.exceeded {
+	if r.exceeded || !r.leavesReserve(logs, first, from) {
 		return to
 	}
 	return max(from, first, 1) - 1
+}
+
+// leavesReserve reports whether the disk has its reserve once the entries from first up to next, without that, are removed. The later
+// ones are on the disk already, and need no further room.
+func (r *retention) leavesReserve(logs raft.LogStore, first, next uint64) bool {
+	deficit := r.deficit()
+	for i := first; i < next && deficit > 0; i++ {
+		size, err := r.measure(logs, i)
+		if err != nil {
+			return false
+		}
+		deficit -= size
+	}
+	return deficit <= 0
 }
 
 // measure reads an entry only if the store does not know its size.
@@ -75,8 +93,11 @@ func (r *retention) measure(logs raft.LogStore, index uint64) (int64, error) {
 	return int64(len(entry.Data)) + entryOverhead, err
 }
 
-// Retain keeps the entries from an index on, within Config.Retention. Before the first call, all are kept.
+// Retain keeps the entries from an index on, within Config.Retention and the room on the disk. Before the first call, all are kept.
 func (r *Replica) Retain(from uint64) { r.logs.retention.from.Store(from) }
+
+// DiskPressure signals that a snapshot begins on a short disk. Retained entries may be removed at its end. It has one receiver.
+func (r *Replica) DiskPressure() <-chan struct{} { return r.logs.retention.pressure }
 
 // Fingerprint returns a hash of an entry, or 0 if the log begins just behind it.
 func (r *Replica) Fingerprint(index uint64) (uint64, error) {

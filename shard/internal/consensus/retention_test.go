@@ -31,15 +31,18 @@ func checkRetention(t *testing.T, knownBytes int64, dataBytes int) {
 			t.Fatal(err)
 		}
 	}
-	for _, step := range []struct{ archived, snapshot, first uint64 }{
-		{0, 50, 1}, // nothing is known of the archive
-		{30, 60, 30},
-		{30, 130, 30},
-		{30, 131, 131}, // over the bound
-		{30, 140, 140}, // the archive needs a base now
-		{150, 200, 150},
-		{400, 300, 300},
+	for _, step := range []struct{ archived, snapshot, deficit, first uint64 }{ // the deficit is in entries
+		{0, 50, 0, 1}, // nothing is known of the archive
+		{30, 60, 0, 30},
+		{30, 130, 0, 30},
+		{30, 131, 0, 131}, // over the bound
+		{30, 140, 0, 140}, // the archive needs a base now
+		{150, 200, 0, 150},
+		{400, 300, 0, 300},
+		{400, 450, 100, 400}, // the archived entries free enough of the disk
+		{500, 550, 101, 550}, // they do not
 	} {
+		l.retention.deficit = func() int64 { return int64(step.deficit) * (1000 + entryOverhead) }
 		l.retention.from.Store(step.archived)
 		first, _ := l.FirstIndex()
 		err := l.DeleteRange(first, step.snapshot)

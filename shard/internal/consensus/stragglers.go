@@ -14,6 +14,8 @@ import (
 const (
 	// trimPause is the time between two looks at whether older entries are still needed.
 	trimPause = 10 * time.Second
+	// shortTrimPause takes its place on a short disk. The free space shows a removal by then.
+	shortTrimPause = time.Second
 	// sizeSamples is how many entries are read to estimate the size of a log that does not know it.
 	sizeSamples = 4096
 )
@@ -95,11 +97,14 @@ func (c *compactor) trimLog() {
 	pause, trailing := trimPause, c.raft.ReloadableConfig().TrailingLogs
 	short := c.host.disk.short.Load()
 	if short {
-		pause, trailing = time.Second, leastTrailing
+		pause, trailing = shortTrimPause, leastTrailing
 	}
 	mayHaveOlder := c.trimmed.IsZero() || c.logs.spared.Load() || short
 	if !mayHaveOlder || time.Since(c.trimmed) < pause {
 		return
+	}
+	if time.Since(saved.ended) < shortTrimPause {
+		return // the archive would lose its entries for room that the snapshot has just made
 	}
 	c.trimmed = time.Now()
 	c.start(func() {
