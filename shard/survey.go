@@ -51,7 +51,7 @@ func (rp *reporter) answerClient(ctx context.Context, o clusterop.Status) []clus
 	if !o.All {
 		return []clusterop.NodeStatus{rp.finishedStatus(ctx, statusCall{AllLinks: true})}
 	}
-	answers := rp.fullSurvey(ctx, meta.NodeIDs(*rp.cluster.Map()))
+	answers := rp.survey(ctx, meta.NodeIDs(*rp.cluster.Map()), statusCall{AllLinks: true})
 	for i, s := range answers {
 		answers[i].Links = s.Links[:min(len(s.Links), passedLinks)]
 	}
@@ -71,22 +71,25 @@ func (rp *reporter) answerNode(ctx context.Context, call statusCall) clusterop.N
 	return rp.askStatuses(ctx, []string{node}, call)[0]
 }
 
-// links returns those of this node, the broken ones first. The node must have started.
+// links returns those of this node: the broken ones, the other notable ones, and then the rest. The node must have started.
 func (rp *reporter) links(all bool) []clusterop.Link {
-	var broken, others []clusterop.Link
+	var broken, notable, others []clusterop.Link
 	for _, node := range rp.cluster.Map().Nodes {
 		if node.ID == rp.cfg.ID {
 			continue
 		}
 		l := rp.peers.Link(node.ID)
 		l.Probation = rp.fitness.Probation(node.ID).Milliseconds()
-		if l.Broken() {
+		switch {
+		case l.Broken():
 			broken = append(broken, l)
-		} else if all || l.Notable() {
+		case l.Notable():
+			notable = append(notable, l)
+		case all:
 			others = append(others, l)
 		}
 	}
-	return append(broken, others...)
+	return slices.Concat(broken, notable, others)
 }
 
 // Survey returns the status of all nodes, with all their links.

@@ -225,6 +225,9 @@ func TestSimAStatusOfAllNodesHasOnlyAFewLinksOfEach(t *testing.T) {
 		if err != nil || len(answers) != 7 {
 			t.Fatalf("%d answers, %v", len(answers), err)
 		}
+		if sound := answers[0].Links; len(sound) != 4 || sound[3].RoundTrip == 0 {
+			t.Errorf("n1 has the links %v, want 4 with their round trips", sound)
+		}
 		for _, s := range answers[1:] {
 			if own := c.StatusOf(s.Node).Links; len(s.Links) != 4 || !s.Links[3].Broken() || len(own) != 6 {
 				t.Errorf("%s has the links %v, of which %v are passed on; want 6, and 4 broken ones", s.Node, own, s.Links)

@@ -23,6 +23,8 @@ const (
 	// headroom is how many times this node's traffic the other voter must have carried in a test. Otherwise the load may be the cause, and
 	// would follow the leadership.
 	headroom = 3
+	// longestTested is the longest round trip at which a test shows a link's width. Beyond it, the delay limits the test.
+	longestTested = 250 * time.Millisecond
 )
 
 // Measurement describes the link that a voter's commits would wait for.
@@ -95,7 +97,7 @@ func (m Measurement) fault(traffic int64) clusterop.Fault {
 		return clusterop.PacketLoss
 	case costFactor*m.rise() < m.roundTrip():
 		return clusterop.Distance
-	case m.Throughput > 0 && m.Throughput < traffic:
+	case m.Throughput > 0 && m.Throughput < traffic && m.roundTrip() <= longestTested:
 		return clusterop.NarrowLink
 	}
 	return clusterop.Delay
