@@ -198,6 +198,26 @@ func TestSimAPortThatWasNeverReachedIsNotBlocked(t *testing.T) {
 	})
 }
 
+// On a very slow link, the probes of all ports time out.
+func TestSimAPortIsNotBlockedIfNoProbeReachesItsNode(t *testing.T) {
+	t.Parallel()
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		c, master := newStandalone(t, nil)
+		node, _ := c.ClusterMap().Node(master)
+		c.BlockPort(master+":6379", true)
+		c.BlockPort(node.Peer, true)
+		time.Sleep(20 * time.Second)
+		if fitness := c.StatusOf(master).Fitness; fitness.Fault != "" {
+			t.Errorf("%s has %+v", master, fitness)
+		}
+		c.BlockPort(node.Peer, false)
+		time.Sleep(10 * time.Second)
+		if fitness := c.StatusOf(master).Fitness; !fitness.Has(clusterop.BlockedPort) {
+			t.Errorf("%s has %+v, although probes reach its peer port", master, fitness)
+		}
+	})
+}
+
 func TestSimANodeThatKeepsFailingWaitsLongerEachTime(t *testing.T) {
 	t.Parallel()
 	for name, fail := range map[string]func(c *simcluster.Cluster, node string){

@@ -30,6 +30,12 @@ const (
 // PortProbe returns an address that reaches the same port without a name server. See package portprobe.
 type PortProbe func(ctx context.Context, address string) (answered string, err error)
 
+func (probe PortProbe) withTimeout(ctx context.Context, address string) (answered string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	return probe(ctx, address)
+}
+
 // portWatch probes the ports of other nodes, and notes when its own are blocked.
 type portWatch struct {
 	self    string
@@ -51,6 +57,7 @@ type portID struct {
 // port is the state of one address.
 type port struct {
 	portID
+	peer     string // the address of the node's peer port
 	reached  bool   // ever
 	answered string // by the last probe, or ""
 	failures int    // in a row
@@ -92,6 +99,7 @@ func (w *portWatch) openPorts() (open []*port) {
 		for kind, address := range []string{roster.RedisPort: m.Redis, roster.ClusterPort: m.RedisCluster, roster.NativePort: node.Native} {
 			id := portID{node.ID, roster.Port(kind), address}
 			p := cmp.Or(w.ports[id], &port{portID: id})
+			p.peer = node.Peer
 			known[id] = p
 			if address != "" && m.Ready && !m.Down && !node.Witness {
 				open = append(open, p)
@@ -120,10 +128,8 @@ func (p *port) check(ctx context.Context, probe PortProbe) {
 	if !p.reached && p.failures >= blockedProbes && time.Since(p.probed) < unreachedPause {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
 	p.probed = time.Now()
-	answered, err := probe(ctx, cmp.Or(p.answered, p.address))
+	answered, err := probe.withTimeout(ctx, cmp.Or(p.answered, p.address))
 	p.answered = answered
 	if err == nil {
 		p.reached = true
@@ -131,10 +137,20 @@ func (p *port) check(ctx context.Context, probe PortProbe) {
 		p.err = ""
 		return
 	}
+	if p.reached && p.err == "" && !p.pathWorks(ctx, probe) {
+		p.failures = 0
+		return
+	}
 	p.failures++
 	if p.failures == blockedProbes {
 		p.err = err.Error()
 	}
+}
+
+// pathWorks reports whether a probe reaches the node's peer port. If not, the link is slow, lossy or cut, and says nothing of this port.
+func (p *port) pathWorks(ctx context.Context, probe PortProbe) bool {
+	_, err := probe.withTimeout(ctx, p.peer)
+	return err == nil
 }
 
 // noteOwn takes this node as the roster has it.
