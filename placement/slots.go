@@ -55,8 +55,10 @@ func (t SlotTable) Count(group uint64) (n int) {
 // evenShares returns the shares that follow from the groups' slots.
 func (t SlotTable) evenShares() map[uint64]int64 {
 	shares := map[uint64]int64{}
-	for _, group := range t {
-		shares[group] += slotShare
+	for first := 0; first < len(t); {
+		next := int(t.Run(uint16(first))) + 1
+		shares[t[first]] += int64(next-first) * slotShare
+		first = next
 	}
 	return shares
 }
