@@ -183,8 +183,18 @@ var nodeFaults = []fault{
 	},
 	{
 		name: "keepslowleader", what: "A leader on a slow disk stays, and its clients wait for that disk.",
-		edits: []edit{{`return h.Group.Full() != nil || h.Slow()`, `return h.Group.Full() != nil`}},
+		edits: []edit{{`w.ports.finding.current(), w.disk.fitness(), `, `w.ports.finding.current(), `}},
 		nets:  []net{{"TestSimLeaderOnASlowDiskHandsOver"}},
+	},
+	{
+		name: "keeplossyleader", what: "A leader with bad links stays.",
+		edits: []edit{{`, w.links.finding.current()} {`, `} {`}},
+		nets:  []net{{"TestSimAHalfBrokenLeaderHandsOver"}},
+	},
+	{
+		name: "stopbesidecut", what: "A node may stop although the other two do not reach each other.",
+		edits: []edit{{`current = d.connected(current)`, ``}},
+		nets:  []net{{"TestSimANodeThatMayStopLeavesAMajorityWhateverIsCut"}},
 	},
 	{
 		name: "settletoosoon", what: "A drain counts as over before the last replica has moved.",
