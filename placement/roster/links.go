@@ -5,11 +5,13 @@ import (
 	"time"
 )
 
-// A card also says whom its node does not reach. So each node knows whether a failure is that of another node, or of a link.
+// A card also says whom its node reaches. So each node knows whether a failure is that of another node, or of a link.
 
 // Links is what a node sees of the others. Its size grows with the number of nodes at most.
 type Links struct {
-	Unreached []string `codec:"unreached,omitempty"` // ascending
+	// Reached and Unreached are ascending. Neither has a node that this one has had no time to reach.
+	Reached   []string `codec:"reached,omitempty"`
+	Unreached []string `codec:"unreached,omitempty"`
 	Probes    []Probe  `codec:"probes,omitempty"`
 }
 
@@ -17,7 +19,7 @@ func (l *Links) equal(other *Links) bool {
 	if l == nil || other == nil {
 		return l == other
 	}
-	return slices.Equal(l.Unreached, other.Unreached) && slices.Equal(l.Probes, other.Probes)
+	return slices.Equal(l.Reached, other.Reached) && slices.Equal(l.Unreached, other.Unreached) && slices.Equal(l.Probes, other.Probes)
 }
 
 // Port is one kind of port for clients.
@@ -44,16 +46,19 @@ type Probe struct {
 // Serves reports whether clients may be sent to a port of the node.
 func (m Member) Serves(port Port) bool { return !m.Down && !m.CutOff && m.Blocked[port] == "" }
 
-// ownLinksLocked leaves out the nodes that this one has had no time to reach.
 func (r *Roster) ownLinksLocked() *Links {
 	begun := r.begun.Load()
 	settled := begun != nil && time.Since(*begun) >= startTime
 	links := &Links{Probes: r.cfg.Probes()}
 	for node, p := range r.peers {
-		if !p.isUp() && (p.card != nil || settled && p.failed) {
+		switch {
+		case p.isUp():
+			links.Reached = append(links.Reached, node)
+		case p.card != nil || settled && p.failed:
 			links.Unreached = append(links.Unreached, node)
 		}
 	}
+	slices.Sort(links.Reached)
 	slices.Sort(links.Unreached)
 	return links
 }
@@ -76,8 +81,8 @@ func (v *View) markCuts(self string, reports map[string]*Links) {
 	}
 	for node, m := range v.Members {
 		m.Running = !m.Down
-		for other := range reports {
-			m.Running = m.Running || other != self && !lacks(other, node)
+		for other, links := range reports {
+			m.Running = m.Running || other != self && slices.Contains(links.Reached, node)
 		}
 		v.Members[node] = m
 	}

@@ -24,3 +24,21 @@ func TestAPortIsBlockedIfMostProbesFailAndAnotherIsReached(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeRunsOnlyIfSomebodySaysThatItReachesIt(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		byN2    Links
+		running bool // n3
+	}{
+		"n2 reaches it":           {Links{Reached: []string{"n1", "n3"}}, true},
+		"n2 has lost it too":      {Links{Reached: []string{"n1"}, Unreached: []string{"n3"}}, false},
+		"n2 has not tried it yet": {Links{Reached: []string{"n1"}}, false},
+	} {
+		v := View{Members: map[string]Member{"n1": {}, "n2": {}, "n3": {Reach: Reach{Down: true}}}}
+		v.markCuts("n1", map[string]*Links{"n2": &test.byN2})
+		if got := v.Members["n3"].Running; got != test.running {
+			t.Errorf("%s: n3 runs: %v", name, got)
+		}
+	}
+}

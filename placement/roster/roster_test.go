@@ -205,6 +205,9 @@ func TestManyListenersTakeTurns(t *testing.T) {
 	for _, node := range others {
 		r.Handle(node, listener)
 	}
+	for _, node := range others { // the first replies named only the nodes that had called by then
+		r.Handle(node, listener)
+	}
 	calls := map[string]int{}
 	for range 8 {
 		keys++
