@@ -59,19 +59,31 @@ func (s *savedSettings) saveClusterPorts(table portrange.Table) error {
 // noteDirectives forgets what CONFIG SET has given the settings whose directives were edited since the last start.
 func (s *savedSettings) noteDirectives(given map[string]int64) error {
 	last := s.last().Directives
-	if last != nil && maps.Equal(last, given) {
+	if last == nil {
+		s.holdDirectives(given)
+		return nil
+	}
+	if maps.Equal(last, given) {
 		return nil
 	}
 	edited := func(name string, _ int64) bool {
 		before, wasNamed := last[name]
 		now, isNamed := given[name]
-		return last != nil && (before != now || wasNamed != isNamed)
+		return before != now || wasNamed != isNamed
 	}
 	return s.update(func(d *settingsDocument) {
 		maps.DeleteFunc(d.Redis, edited)
 		d.Directives = map[string]int64{}
 		maps.Copy(d.Directives, given)
 	})
+}
+
+// holdDirectives leaves the first directives for the next update to write. A start that is refused must change no file.
+func (s *savedSettings) holdDirectives(given map[string]int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.document.Directives = map[string]int64{}
+	maps.Copy(s.document.Directives, given)
 }
 
 // Load returns what CONFIG SET has saved.
