@@ -11,11 +11,8 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-const (
-	// ownTimeout is how long a node has for its own status, and passedTimeout for that of all nodes.
-	ownTimeout    = time.Second
-	passedTimeout = 2500 * time.Millisecond
-)
+// surveyTimeout is how long a node has for its answer. That includes a new connection and a login, perhaps from far away.
+const surveyTimeout = 2500 * time.Millisecond
 
 // Survey asks each node for its own status, with all its links. So no node speaks for one that it merely does not reach. Other nodes
 // pass on the status of those that this client does not reach. The map is newer than the answers.
@@ -23,7 +20,7 @@ func (c Client) Survey(ctx context.Context) (placement.Map, []clusterop.NodeStat
 	known := internals.Caller(c.Client).Map().Nodes
 	answers := make([]clusterop.NodeStatus, len(known))
 	tasks.InParallel(known, func(i int, node placement.Node) {
-		answers[i], _ = find(c.askNode(ctx, node.ID, clusterop.Status{}, ownTimeout), node.ID)
+		answers[i], _ = find(c.askNode(ctx, node.ID, clusterop.Status{}), node.ID)
 	})
 	answers = slices.DeleteFunc(answers, func(s clusterop.NodeStatus) bool { return s.Node == "" })
 	answers, err := c.complete(ctx, known, answers)
@@ -65,15 +62,15 @@ func (c Client) passedOn(ctx context.Context, missing string, answers []clustero
 	if !found && len(answers) > 0 {
 		relay = answers[0].Node
 	}
-	if passed := c.askNode(ctx, relay, clusterop.Status{All: true}, passedTimeout); passed != nil {
+	if passed := c.askNode(ctx, relay, clusterop.Status{All: true}); passed != nil {
 		return passed, nil
 	}
 	return c.Status(ctx)
 }
 
 // askNode returns nothing if the node does not answer.
-func (c Client) askNode(ctx context.Context, node string, o clusterop.Status, timeout time.Duration) (answers []clusterop.NodeStatus) {
-	res := internals.Caller(c.Client).AskNode(ctx, node, o, timeout)
+func (c Client) askNode(ctx context.Context, node string, o clusterop.Status) (answers []clusterop.NodeStatus) {
+	res := internals.Caller(c.Client).AskNode(ctx, node, o, surveyTimeout)
 	if res.Err != nil || op.DecodeDetail(res.Detail, &answers) != nil {
 		return nil
 	}

@@ -26,8 +26,11 @@ func reportIsolatedFollower(s *clitest.Shell) {
 		if !isStatus {
 			return nil
 		}
-		if asked.All {
+		if asked.All && node == "n3" {
 			return answer([]clusterop.NodeStatus{{Node: "n1", State: "down"}, {Node: "n2", State: "down"}, own[2]})
+		}
+		if asked.All {
+			return answer([]clusterop.NodeStatus{own[0], own[1], {Node: "n3", State: "down"}})
 		}
 		i := slices.IndexFunc(own, func(status clusterop.NodeStatus) bool { return status.Node == node })
 		return answer(own[i : i+1])
