@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/client/direct"
+	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/rdb"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
@@ -21,6 +22,8 @@ import (
 // redis-cli --cluster backup sends SYNC alone, while a replica begins with REPLCONF.
 
 const errNoReplicas = wire.Error("ERR Ringraft feeds no Redis replicas. Use redis-cli --rdb (6.2 or later) for a dump, or ringraft migrate back")
+
+const errDumpsAllKeys = wire.Error("NOPERM a dump has all keys, so this user needs ~* and all databases")
 
 func syncCommands() []row {
 	return []row{
@@ -55,7 +58,10 @@ func sendDump(c *conn, _ command.Request, r *wire.Reply) error {
 	if !c.session.WantsDump && !isClusterBackup {
 		return errNoReplicas
 	}
-	cluster := direct.Within(c.server.cfg.Cluster, new(caller.Seen), c.session.User())
+	if !c.session.User().Reads(nil) {
+		return errDumpsAllKeys
+	}
+	cluster := direct.Within(c.server.cfg.Cluster, new(caller.Seen), access.System) // as in Redis, the right to SYNC is enough
 	ctx, cancel := c.session.Time.For(true)
 	saved, err := direct.Of(cluster).Save(ctx)
 	if cancel(); err != nil {

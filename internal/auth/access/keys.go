@@ -43,6 +43,12 @@ func (u *User) ReadsAll(prefix []byte) bool {
 	return known && r.hasDatabase(db) && r.grantsPrefix(name, reading)
 }
 
+// HasKeys reports whether the user may read or write any key.
+func (u *User) HasKeys() bool {
+	r := u.current()
+	return r.all || len(r.Grants)+len(r.Keys)+len(r.Patterns) > 0
+}
+
 // grantsKey takes the empty key for all keys. The grants of a user with own databases cover the names in those.
 func (r *rights) grantsKey(key []byte, how use) bool {
 	switch {

@@ -57,8 +57,14 @@ func (s scope) newScanner(opts caller.Options) *keyspace.Scanner {
 	return scanner
 }
 
+// errNoKeys takes the place of an empty list, which a monitor would report as an empty database.
+const errNoKeys = wire.Error("NOPERM this user has no key patterns, so it would see no keys; give it one, such as %R~*")
+
 // newScanner returns a scanner for one command on a database, and the corrections of its results.
 func newScanner(c *Client, db command.DB) (*keyspace.Scanner, ownWrites, error) {
+	if !c.session.User().HasKeys() {
+		return nil, ownWrites{}, errNoKeys
+	}
 	covered, err := c.server.scopeOf(c.session)
 	if err != nil {
 		return nil, ownWrites{}, err
