@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -28,6 +29,7 @@ type Front struct {
 	*hosting.Records
 
 	self      string
+	store     Store
 	cluster   *metagroup.View
 	meta      func() *metagroup.Replica
 	start     *readiness
@@ -55,6 +57,18 @@ func (f *Front) AwaitsRestore() bool { return f.cluster.Map().Archive.AwaitsRest
 
 // Starting is [Node.Starting].
 func (f *Front) Starting() error { return f.start.Starting() }
+
+// Synced reports whether the node has all its replicas, and whether each has caught up since its start.
+func (f *Front) Synced() bool { return f.start.Starting() == nil && f.start.checkSynced() == nil }
+
+// DiskError returns why the node's disk takes no writes: it is full, or the last write has failed.
+func (f *Front) DiskError() error {
+	err := f.store.Full()
+	for _, r := range f.replicas.All() {
+		err = cmp.Or(err, r.Group.Raft.WriteError())
+	}
+	return err
+}
 
 // Now returns the cluster time, in ms since the Unix epoch. With the WallOffset of the map, that is the time of day.
 func (f *Front) Now() int64 { return f.clock.source.Now() }

@@ -87,6 +87,8 @@ type Position struct {
 	Node  string        `codec:"node"`
 	Index uint64        `codec:"index"` // its last committed entry; 0 if it has acknowledged nothing to this leader
 	Lag   time.Duration `codec:"lag"`   // how long the leader has been waiting for its next acknowledgement
+	// Behind says that it lacks too many bytes to help with a commit soon.
+	Behind bool `codec:"behind,omitempty"`
 }
 
 // PositionOf returns the zero position for a node without a replica.

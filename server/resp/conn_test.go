@@ -69,6 +69,8 @@ func (n *standIn) Map() placement.Map                                   { return
 func (n *standIn) MapEpoch() uint64                                     { return 0 }
 func (n *standIn) Now() int64                                           { return 0 }
 func (n *standIn) Shown(uint64) uint64                                  { return 0 }
+func (n *standIn) Synced() bool                                         { return true }
+func (n *standIn) DiskError() error                                     { return nil }
 func (n *standIn) Starting() error                                      { return nil }
 func (n *standIn) Expect([]byte, func()) func()                         { return func() {} }
 func (n *standIn) Others() []string                                     { return nil }

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
 )
@@ -77,14 +79,46 @@ func TestEachWayCountsAsRedis(t *testing.T) {
 					compare(name, line, line)
 					compare(name, "SET new 1", line, "PERSIST "+key)
 					compare(name, "MULTI", line, "EXEC")
-					if key != otherType && line != "XINFO STREAM missing" { // Redis also counts the calls and errors within a script
+					if key != otherType && line != "XINFO STREAM missing" { // Redis also counts the errors within a script
 						compare("eval", "EVAL redis.pcall(unpack(ARGV)) 0 "+line)
+						compare(name, "EVAL redis.pcall(unpack(ARGV)) 0 "+line)
 					}
 				}
 			}
 		}
+		compare("incr", "MULTI", "EVAL redis.call('incr','a')redis.call('get','a')redis.call('incr','b') 0", "INCR a", "EXEC")
+		compare("eval", "EVAL return{err=ARGV[1]} 0 Rate:limit#1", `EVAL return{err=ARGV[1].."\32reached"} 0 Rate:limit#1`)
 		compare("get", "GET", "NOSUCH", "MULTI", "GET", "EXEC")
 		compare("get", "SUBSCRIBE news", "GET string", "UNSUBSCRIBE")
+	}
+}
+
+func TestTimeThatCommandsShareCountsOnce(t *testing.T) {
+	t.Parallel()
+	c := connect(t, newTestNode(t))
+	c.want("CONFIG SET slowlog-log-slower-than 1", "+OK")
+	c.want("CONFIG RESETSTAT", "+OK")
+	c.want("SLOWLOG RESET", "+OK")
+	lines := slices.Repeat([]string{"SET key value"}, 1000)
+	began := time.Now()
+	c.send(lines...)
+	c.readReplies(len(lines))
+	took := time.Since(began).Microseconds()
+
+	var calls, counted int64
+	_, stat, _ := strings.Cut(c.do("INFO commandstats"), "cmdstat_set:")
+	_, err := fmt.Sscanf(stat, "calls=%d,usec=%d", &calls, &counted)
+	if err != nil || calls != int64(len(lines)) || counted == 0 || counted > took {
+		t.Errorf("%d calls count as %d µs, and have taken %d (%v)", calls, counted, took, err)
+	}
+	var logged int64
+	entries := regexp.MustCompile(`:(\d+) \[set `).FindAllStringSubmatch(strings.ToLower(c.do("SLOWLOG GET -1")), -1)
+	for _, entry := range entries {
+		micros, _ := strconv.ParseInt(entry[1], 10, 64)
+		logged += micros
+	}
+	if len(entries) == 0 || logged > took {
+		t.Errorf("the slow log has %d entries with %d µs, of %d", len(entries), logged, took)
 	}
 }
 

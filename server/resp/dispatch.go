@@ -10,7 +10,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
-	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/pipeline"
@@ -276,8 +275,9 @@ func (c *conn) runLocal(q command.Request, serve handler) {
 		r.Fail(err.Error())
 	}
 	ended := c.server.admin.Uptime()
-	c.server.stats.Count(q.Usage, &stats.Outcome{Failure: err, Took: ended - q.Begun})
-	c.admin.Record(&q, nil, ended, c.input.Size+len(r.B), clusterop.Stages{})
+	took := c.session.Stopwatch.Lap(q.Begun, ended)
+	c.server.stats.Count(q.Usage, &stats.Outcome{Failure: err, Took: took, Share: took})
+	c.admin.Record(&q, nil, c.input.Size+len(r.B), stats.Alone(took))
 	r.Memory.Set(0)
 	c.addLocalReply(r.B)
 	reuse.Poison(c.scratch[:])

@@ -67,6 +67,25 @@ func TestInfoCountsTrafficAndKeepsThePeak(t *testing.T) {
 	want("rejected_connections", 0)
 }
 
+func TestClientListFlagsABlockedClient(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		l := newPipes()
+		startServer(t, ServerConfig{Node: newTestNode(t), Listener: l})
+		var clients []*testClient
+		for range 2 {
+			conn := l.dial()
+			defer conn.Close()
+			clients = append(clients, &testClient{t, conn, bufio.NewReader(conn)})
+		}
+		clients[0].send("BLPOP jobs 0")
+		time.Sleep(time.Second)
+		if list := clients[1].do("CLIENT LIST"); strings.Count(list, " flags=b ") != 1 || strings.Count(list, " flags=N ") != 1 {
+			t.Errorf("%q, want one blocked client", list)
+		}
+	})
+}
+
 func TestInfoCountsClientsWithoutLookingAtEach(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

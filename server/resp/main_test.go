@@ -305,6 +305,8 @@ func (noReplicas) CountDatabases(context.Context, uint64, bool, uint64, int, int
 	return nil, false
 }
 
+func (noReplicas) Behind(context.Context, []uint64) map[string]bool { return nil }
+
 func (noReplicas) Stored(context.Context, uint64, uint64, []string, int) int { return 0 }
 
 func (noReplicas) Offsets(context.Context, []string) (map[string]uint64, map[string]time.Duration) {

@@ -46,6 +46,7 @@ func (soleMaster) Statuses(context.Context, []string) []clusterop.NodeStatus { r
 type progress interface {
 	Stored(ctx context.Context, group, index uint64, nodes []string, wanted int) int
 	Offsets(ctx context.Context, nodes []string) (map[string]uint64, map[string]time.Duration)
+	Behind(ctx context.Context, groups []uint64) map[string]bool
 	OffsetsIn(ctx context.Context, groups []uint64, nodes []string) (map[string]uint64, map[string]time.Duration)
 }
 
@@ -94,12 +95,21 @@ func (r *roles) clusterRole(client *session.Session) (role replication.Role, gro
 func (r *roles) status(ctx context.Context, client *session.Session) replication.Status {
 	if client.ClusterPort {
 		role, groups := r.clusterRole(client)
-		offsets, lags := r.progress.OffsetsIn(ctx, groups, role.Nodes())
-		return role.Status(len(role.Nodes()), offsets, lags)
+		return role.Status(len(role.Nodes()), r.progressIn(ctx, groups, role))
+	}
+	var groups []uint64
+	for _, g := range r.cluster.Map().Groups {
+		groups = append(groups, g.ID)
 	}
 	role := r.roleFor(client)
-	offsets, lags := r.progress.Offsets(ctx, role.Nodes())
-	return role.Status(r.copies(client).Connected(), offsets, lags)
+	return role.Status(r.copies(client).Connected(), r.progressIn(ctx, groups, role))
+}
+
+func (r *roles) progressIn(ctx context.Context, groups []uint64, role replication.Role) (p replication.Progress) {
+	p.Behind = r.progress.Behind(ctx, groups)
+	p.Offsets, p.Lags = r.progress.OffsetsIn(ctx, groups, role.Nodes())
+	p.Synced = role.IsMaster || r.node.Synced()
+	return p
 }
 
 func role(c *conn, _ command.Request, r *wire.Reply) error {

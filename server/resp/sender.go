@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
-	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/functions"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/server/resp/internal/stats"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 	"github.com/ringraft/ringraft/server/resp/script"
 )
@@ -54,8 +54,8 @@ func (s sender) ServesReads(key []byte) bool { return s.conn.router.servesReads(
 
 func (s sender) Uptime() time.Duration { return s.conn.server.admin.Uptime() }
 
-func (s sender) Record(q *command.Request, queued []command.Request, ended time.Duration, size int, stages clusterop.Stages) {
-	s.conn.admin.Record(q, queued, ended, size, stages)
+func (s sender) Record(q *command.Request, queued []command.Request, size int, timing stats.Timing) {
+	s.conn.admin.Record(q, queued, size, timing)
 }
 
 func (s sender) Receivers(ctx context.Context, shard bool, channel []byte) int64 {

@@ -10,6 +10,9 @@ import (
 
 	"github.com/ringraft/ringraft/integration/testkit/redisconn"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/server/resp"
+	"github.com/ringraft/ringraft/shard"
 )
 
 // onStandalone is onMachines with so many nodes, whose fronts list their replicas.
@@ -88,4 +91,66 @@ func TestSimEveryNodeSeesAReplicaLag(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestSimAReplicaIsInSyncOnlyIfTheOtherMayStop follows the usual rule for restarts of Redis, on a narrow link.
+func TestSimAReplicaIsInSyncOnlyIfTheOtherMayStop(t *testing.T) {
+	t.Parallel()
+	for name, away := range map[string]struct{ begin, end func(m *machines, id string) }{
+		"a restart": {
+			func(m *machines, id string) { m.Halt(id) },
+			func(m *machines, id string) {
+				m.Restart(id)
+				m.fronts[id] = m.ServeRedis(id)
+			},
+		},
+		"a cut": {
+			func(m *machines, id string) { m.Fabric.Isolate(id) },
+			func(m *machines, id string) {
+				for _, other := range m.Without(id) {
+					m.Fabric.Heal(id, other)
+				}
+			},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simcluster.InFakeTime(t, func(t *testing.T) {
+				c := simcluster.NewUnformed(t, 3, 1)
+				makeStandalone(c)
+				c.TuneFront = func(node *shard.Node, cfg *resp.ServerConfig) {
+					cfg.Standalone = true
+					cfg.Observer = sentinelObserver{simObserver{node}}
+				}
+				m := formMachines(c)
+				late := m.followers[0]
+				ask := func(id, line string) string {
+					reply, _ := m.timed(m.fronts[id].Dial(), line)
+					return reply
+				}
+				away.begin(m, late)
+				time.Sleep(5 * time.Second)
+				for range 24 {
+					m.DoAmong(m.Without(late), op.Set{Key: []byte("page"), Value: make([]byte, 1<<20)}, op.Local)
+				}
+				m.Fabric.SetRate(late, 1<<20)
+				away.end(m, late)
+				time.Sleep(4 * time.Second)
+				for _, want := range [][3]string{
+					{late, "INFO replication", "master_link_status:down"}, {late, "INFO replication", "master_sync_in_progress:1"},
+					{late, "ROLE", "sync"}, {m.master, "INFO replication", "state=send_bulk"},
+				} {
+					if got := ask(want[0], want[1]); !strings.Contains(got, want[2]) {
+						t.Errorf("%s at %s: %q, want %s", want[1], want[0], got, want[2])
+					}
+				}
+				m.Fabric.SetRate(late, 0)
+				time.Sleep(30 * time.Second)
+				own, masters := ask(late, "INFO replication"), ask(m.master, "INFO replication")
+				if !strings.Contains(own, "master_link_status:up") || !strings.Contains(own, "master_sync_in_progress:0") || strings.Count(masters, "state=online") != 2 {
+					t.Errorf("after it has caught up, %s says %q, and the master %q", late, own, masters)
+				}
+			})
+		})
+	}
 }

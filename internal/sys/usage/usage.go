@@ -15,8 +15,12 @@ type Counts struct {
 	Rejected atomic.Int64 // not carried out; they are not in Calls
 	Failed   atomic.Int64 // the part of Calls that had an error
 
-	nanos atomic.Int64
-	times [classes]atomic.Int64 // measured calls by duration, see classOf
+	// InScripts are further calls, which were no requests of their own. FailedInScripts is a part of them.
+	InScripts, FailedInScripts atomic.Int64
+
+	shared atomic.Int64 // the part of nanos that belongs to other calls
+	nanos  atomic.Int64
+	times  [classes]atomic.Int64 // measured calls by duration, see classOf
 
 	atReset atomic.Pointer[Counts] // nil before the first Reset
 }
@@ -30,6 +34,14 @@ func (c *Counts) Add(took time.Duration) {
 	c.Calls.Add(1)
 	c.nanos.Add(took.Nanoseconds())
 	c.times[classOf(took)].Add(1)
+}
+
+// AddShared is Add for a call that has waited together with others. Only its share of that time counts in [Counts.Share].
+func (c *Counts) AddShared(took, share time.Duration) {
+	c.Add(took)
+	if share != took {
+		c.shared.Add((took - share).Nanoseconds())
+	}
 }
 
 // AddBurst counts n calls that were carried out together, and began at begun. It is zero if the burst was not measured.
@@ -71,6 +83,12 @@ func longest(class int) uint64 {
 // Took returns the time of all measured calls together.
 func (c *Counts) Took() time.Duration { return time.Duration(c.nanos.Load()) }
 
+// Share is Took, but counts a time that calls have shared only once.
+func (c *Counts) Share() time.Duration {
+	shared := c.shared.Load() // first, since it grows last
+	return time.Duration(max(c.nanos.Load()-shared, 0))
+}
+
 // Timed returns how many calls were measured.
 func (c *Counts) Timed() (n int64) {
 	for i := range c.times {
@@ -104,7 +122,7 @@ func powerOf(class int) int { return bits.Len64(max(longest(class), 1) - 1) }
 
 // Reset lets SinceReset begin at 0. The counts themselves feed metrics, so they never fall.
 func (c *Counts) Reset() {
-	if c.Calls.Load()+c.Rejected.Load() > 0 {
+	if c.Calls.Load()+c.Rejected.Load()+c.InScripts.Load() > 0 {
 		c.atReset.Store(c.minus(new(Counts)))
 	}
 }
@@ -117,19 +135,25 @@ func (c *Counts) SinceReset() *Counts {
 	return c
 }
 
-// CallsSinceReset is a cheaper way to the Calls of SinceReset.
+// CallsSinceReset is a cheaper way to the AllCalls of SinceReset.
 func (c *Counts) CallsSinceReset() int64 {
 	if earlier := c.atReset.Load(); earlier != nil {
-		return c.Calls.Load() - earlier.Calls.Load()
+		return c.AllCalls() - earlier.AllCalls()
 	}
-	return c.Calls.Load()
+	return c.AllCalls()
 }
+
+// AllCalls returns Calls and InScripts together.
+func (c *Counts) AllCalls() int64 { return c.Calls.Load() + c.InScripts.Load() }
 
 func (c *Counts) minus(earlier *Counts) *Counts {
 	since := new(Counts)
 	since.Calls.Add(c.Calls.Load() - earlier.Calls.Load())
 	since.Rejected.Store(c.Rejected.Load() - earlier.Rejected.Load())
 	since.Failed.Store(c.Failed.Load() - earlier.Failed.Load())
+	since.InScripts.Store(c.InScripts.Load() - earlier.InScripts.Load())
+	since.FailedInScripts.Store(c.FailedInScripts.Load() - earlier.FailedInScripts.Load())
+	since.shared.Store(c.shared.Load() - earlier.shared.Load())
 	since.nanos.Store(c.nanos.Load() - earlier.nanos.Load())
 	for i := range c.times {
 		since.times[i].Store(c.times[i].Load() - earlier.times[i].Load())

@@ -38,6 +38,20 @@ func (t *Tracker) Offsets(ctx context.Context, groups []uint64, nodes []string) 
 	return offsets, lags
 }
 
+// Behind returns the nodes whose replica of one of the groups is far behind its leader.
+func (t *Tracker) Behind(ctx context.Context, groups []uint64) map[string]bool {
+	t.refresh(ctx, groups)
+	behind := map[string]bool{}
+	for _, group := range groups {
+		for _, position := range t.reports.of(group).Positions {
+			if position.Behind {
+				behind[position.Node] = true
+			}
+		}
+	}
+	return behind
+}
+
 // appliedHere returns 0 without a replica, and for a cold one.
 func (t *Tracker) appliedHere(group uint64) uint64 {
 	replica := t.cfg.Replica(group)

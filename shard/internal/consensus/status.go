@@ -45,3 +45,6 @@ func (r *Replica) Status() Status {
 		CloseFrom: r.CloseFrom(),
 	}
 }
+
+// WriteError returns that of the last write to disk.
+func (r *Replica) WriteError() error { return r.store.WriteError() }

@@ -42,6 +42,7 @@ type Node interface {
 	// Starting returns why the node takes no commands yet, or nil.
 	Starting() error
 	RecordUseOf(key []byte) sizing.RecordUse
+	DiskError() error
 }
 
 // Config is the parts of a server that these commands show or change. All fields but Dump and ACLFile are required.
@@ -164,12 +165,15 @@ func (c *Client) UserName() string {
 }
 
 // Record passes a command that has ended to the slow log and to HOTKEYS. See pipeline.Client.
-func (c *Client) Record(q *command.Request, queued []command.Request, ended time.Duration, size int, stages clusterop.Stages) {
-	took := ended - q.Begun
-	log := time.Duration(stages.Log) * time.Microsecond
-	c.noteSlow(q, queued, took, log, time.Duration(stages.Apply)*time.Microsecond)
+func (c *Client) Record(q *command.Request, queued []command.Request, size int, timing stats.Timing) {
+	switch {
+	case timing.Blamed:
+		c.noteSlow(q, queued, timing.Step, timing.Stages)
+	case c.Server.Requests.WantsAll():
+		c.noteSlow(q, queued, timing.Share, clusterop.Stages{})
+	}
 	if t := c.Server.traffic.Load(); t != nil {
-		t.note(effort{took - log, int64(size)}, q.KeyArgs()...)
+		t.note(effort{timing.Work(), int64(size)}, q.KeyArgs()...)
 	}
 }
 

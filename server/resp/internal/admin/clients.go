@@ -136,6 +136,9 @@ func (c *Client) describe() string {
 
 func (c *Client) flags(l *session.Label) string {
 	flags := flagsOf(l)
+	if c.Session.Blocked.Load() != nil {
+		flags = "b" + strings.TrimPrefix(flags, "N")
+	}
 	if stream.UnixPath(c.Socket) != "" {
 		flags = strings.TrimPrefix(flags, "N") + "U"
 	}

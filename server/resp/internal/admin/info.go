@@ -184,7 +184,11 @@ func infoPersistence(c *Client) ([]string, error) {
 	if c.Server.SavesEachWrite() { // clients then expect WAITAOF to confirm syncs
 		aof = "aof_enabled:1"
 	}
-	lines := append([]string{loading, "async_loading:0", aof, "aof_last_write_status:ok"}, c.Server.saves.info()...)
+	written := "aof_last_write_status:ok"
+	if c.Server.Node.DiskError() != nil {
+		written = "aof_last_write_status:err"
+	}
+	lines := append([]string{loading, "async_loading:0", aof, written}, c.Server.saves.info()...)
 	lines = append(lines, numberLine("rdb_last_save_time", c.Server.lastSaved().Unix()))
 	if c.Server.SavesEachWrite() {
 		lines = append(lines, "rdb_changes_since_last_save:0")
@@ -243,10 +247,10 @@ func infoCommands(c *Client) ([]string, error) {
 	var lines []string
 	for _, cmd := range c.Server.Catalog.Sorted {
 		u := cmd.Usage.SinceReset()
-		calls, rejected, micros := u.Calls.Load(), u.Rejected.Load(), u.Took().Microseconds()
+		calls, rejected, micros := u.AllCalls(), u.Rejected.Load(), u.Share().Microseconds()
 		if calls+rejected > 0 {
 			lines = append(lines, fmt.Sprintf("cmdstat_%s:calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
-				cmd.Name, calls, micros, float64(micros)/float64(max(calls, 1)), rejected, u.Failed.Load()))
+				cmd.Name, calls, micros, float64(micros)/float64(max(calls, 1)), rejected, u.Failed.Load()+u.FailedInScripts.Load()))
 		}
 	}
 	return lines, nil

@@ -5,18 +5,21 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/net/reqlog"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
-// noteSlow adds a command to the node's slow log if it took long. log and apply are the parts of the time that are known.
+// noteSlow adds a command to the node's slow log if it took long. stages are the parts of the time that are known.
 // Redis does not count the disks and the other nodes.
-func (c *Client) noteSlow(q *command.Request, queued []command.Request, took, log, apply time.Duration) {
+func (c *Client) noteSlow(q *command.Request, queued []command.Request, took time.Duration, stages clusterop.Stages) {
 	if q.Has(command.NoSlowLog) || !c.Server.Requests.Wants(took) {
 		return
 	}
-	r := reqlog.Request{Front: "redis", Words: reqlog.Shorten(q.Name, redactedArgs(q)...), Name: c.Session.Label().Name, Took: took, Log: log, Apply: apply}
+	r := reqlog.Request{Front: "redis", Words: reqlog.Shorten(q.Name, redactedArgs(q)...), Name: c.Session.Label().Name, Took: took}
+	r.Log = time.Duration(stages.Log) * time.Microsecond
+	r.Apply = time.Duration(stages.Apply) * time.Microsecond
 	keys := q.AppendUsedKeys(nil)
 	for i := range queued {
 		keys = queued[i].AppendUsedKeys(keys)

@@ -187,6 +187,7 @@ func (h *scriptHost) Call(args [][]byte, proto int) ([]byte, error) {
 			r.Fail(string(wire.ErrorOf(err)))
 		} else {
 			h.call(q, r)
+			h.ScriptCalls.Note(cmd.Usage, wire.FailureOf(r.B) != nil)
 		}
 		if cmd.Has(Write) && !cmd.Has(DenyOOM) { // Redis lets a script go on that has begun to write
 			h.scriptOverdraft = op.SmallOverdraft

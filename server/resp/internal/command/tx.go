@@ -45,6 +45,8 @@ type Tx struct {
 	Delivery []byte
 	// Reads are the hits and misses of the commands so far.
 	Reads stats.Reads
+	// ScriptCalls are the commands that its scripts have called so far.
+	ScriptCalls stats.ScriptCalls
 
 	client Client
 	unable error // a command has failed where it would not in Redis, so EXEC must not run the others

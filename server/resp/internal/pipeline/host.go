@@ -103,8 +103,12 @@ func (j *hostedJob) commit(ctx context.Context) (answer jobAnswer) {
 	if err := j.loadFunctions(ctx); err != nil {
 		return answer
 	}
-	if _, err := j.front.Executor.Do(ctx, d); err != nil {
+	done, err := j.front.Executor.Do(ctx, d)
+	if err != nil {
 		return jobAnswer{Unknown: err.Is(op.ErrUnknownOutcome)}
+	}
+	for _, u := range j.units[:done] {
+		u.scriptCalls.Count()
 	}
 	answer.Results = j.receipt[len(j.Receipt.Header()):]
 	answer.Stages = stagesOf(seen)
@@ -159,6 +163,7 @@ func (j *hostedJob) execute(t *exec.Tx, u *unit) unitResult {
 	if err != nil {
 		r.Fail(err.Error())
 	}
+	u.scriptCalls = tx.ScriptCalls
 	result := unitResult{Reply: r.B, Hits: tx.Reads.Hits, Misses: tx.Reads.Misses, Channels: t.Messages().Delegate(before)}
 
 	lacks := j.client.Lacks()

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/sys/reuse"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
@@ -177,7 +176,7 @@ func (in *inputReads) recordLargest(answered []BurstRead, begun, ended time.Dura
 	}
 	if largest != nil {
 		in.recorded = command.Request{Spec: largest.Spec, Args: largest.Args, DB: in.session.DB(), Begun: begun}
-		in.client.Record(&in.recorded, nil, ended, largest.size, clusterop.Stages{})
+		in.client.Record(&in.recorded, nil, largest.size, stats.Alone(ended-begun))
 	}
 }
 

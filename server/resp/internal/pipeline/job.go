@@ -36,6 +36,7 @@ type unitRun struct {
 	dropped    bool // the node could not run it now
 	delivery   []byte
 	reads      stats.Reads
+	calls      stats.ScriptCalls
 	guests     int      // blocked clients that it has served
 	unserved   [][]byte // keys at which blocked clients must try by themselves
 }
@@ -155,6 +156,7 @@ func (j *job) run(t *exec.Tx, i int) (more bool) {
 	run.dropped = err != nil && wire.IsOutage(err) || tx.Unavailable()
 	run.delivery = tx.Delivery
 	run.reads = tx.Reads
+	run.calls = tx.ScriptCalls
 	j.runs[i] = run
 	if run.wouldBlock || run.dropped || run.end >= batchBytes || j.out.Spools() || i+1 == len(j.units) {
 		return false
@@ -237,6 +239,7 @@ func (j *job) succeed() {
 		}
 		u.stages = stages
 		u.reads = run.reads
+		u.scriptCalls = run.calls
 		u.delivery = run.delivery
 		u.setReply(slices.Clip(j.out.B[run.start:run.end]), p.session.Account)
 		u.dropped = run.dropped

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/messagelog"
 	"github.com/ringraft/ringraft/internal/sys/prefetch"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
@@ -91,9 +90,9 @@ type Client interface {
 	Redirect(key []byte) error
 	// StepEnded is called before the replies of a step are queued.
 	StepEnded()
-	// Record gets a command that has ended at an Uptime, for the slow log. queued are the commands of an EXEC.
+	// Record gets a command that has ended, for the slow log. queued are the commands of an EXEC.
 	// size is that of the command and its reply, in bytes.
-	Record(q *command.Request, queued []command.Request, ended time.Duration, size int, stages clusterop.Stages)
+	Record(q *command.Request, queued []command.Request, size int, timing stats.Timing)
 	// Wake says that results have arrived, after TryFlush has returned InFlight. It must not block.
 	Wake()
 	// HasInput reports whether a part of a further command has arrived.
@@ -175,7 +174,7 @@ func (p *Pipeline) AddReply(text []byte) {
 func (p *Pipeline) Reject(q command.Request, why error) {
 	u := unit{Request: q, refused: true}
 	u.failWith(why)
-	p.count(&u, 0)
+	p.count(&u, 0, 0)
 	p.AddReply(u.reply)
 	if isLoading(why) {
 		p.halt.noteFailure(&u, why)

@@ -35,14 +35,11 @@ func (p *Pipeline) endStep() {
 
 func (p *Pipeline) queueReplies() {
 	b := p.batch
-	var ended time.Duration
+	step := p.timeStep(b.units[b.next:])
 	for b.next < len(b.units) && b.units[b.next].done {
-		if ended == 0 {
-			ended = p.client.Uptime()
-		}
 		u := &b.units[b.next]
 		isQuiet := u.delivery != nil && b.next == len(b.units)-1 && !p.client.HasInput() // later, the client may have answered already
-		p.queueReply(u, ended)
+		p.queueReply(u, &step)
 		if isQuiet {
 			p.deliveries.NoteQuiet()
 		}
@@ -51,13 +48,13 @@ func (p *Pipeline) queueReplies() {
 	}
 }
 
-func (p *Pipeline) queueReply(u *unit, ended time.Duration) {
+func (p *Pipeline) queueReply(u *unit, step *stepTime) {
 	if u.dropped {
 		p.noteReply(u)
 	}
 	if u.kind != local {
 		p.answerAsFormerMaster(u)
-		p.record(u, ended)
+		p.record(u, step.ended, step.of(u))
 	}
 	p.session.Account.Add(-u.replyCost())
 	switch {
@@ -80,8 +77,8 @@ func (p *Pipeline) queueReply(u *unit, ended time.Duration) {
 	}
 }
 
-func (p *Pipeline) record(u *unit, ended time.Duration) {
-	p.count(u, ended)
+func (p *Pipeline) record(u *unit, ended time.Duration, timing stats.Timing) {
+	p.count(u, ended-u.Begun, timing.Share)
 	if u.refused {
 		return
 	}
@@ -89,18 +86,19 @@ func (p *Pipeline) record(u *unit, ended time.Duration) {
 	if u.transaction != nil {
 		queued = u.transaction.Commands
 	}
-	p.client.Record(&u.Request, queued, ended, u.size+len(u.reply), u.stages)
+	p.client.Record(&u.Request, queued, u.size+len(u.reply), timing)
 	if u.transaction != nil {
 		p.endTransaction(u)
 	}
 }
 
-func (p *Pipeline) count(u *unit, ended time.Duration) {
+func (p *Pipeline) count(u *unit, took, share time.Duration) {
 	var counts *usage.Counts
 	if u.Spec != nil {
 		counts = u.Usage
 	}
-	p.front.Stats.Count(counts, &stats.Outcome{Reads: u.reads, Failure: wire.FailureOf(u.reply), Rejected: u.refused, Took: ended - u.Begun})
+	p.front.Stats.Count(counts, &stats.Outcome{Reads: u.reads, Failure: wire.FailureOf(u.reply), Rejected: u.refused, Took: took, Share: share})
+	u.scriptCalls.Count()
 }
 
 func (p *Pipeline) endTransaction(u *unit) {

@@ -51,16 +51,23 @@ func (role Role) Nodes() []string {
 	return nodes
 }
 
+// Progress says how far the nodes of a role are. The maps are by node.
+type Progress struct {
+	Offsets map[string]uint64
+	Lags    map[string]time.Duration
+	Behind  map[string]bool // as the leaders see it
+	Synced  bool            // this node has caught up since its start
+}
+
 // Status is a role with the progress of its nodes.
 type Status struct {
 	Role
-	offsets map[string]uint64
-	lags    map[string]time.Duration
+	Progress
 }
 
 // Status lists as many replicas as [Copies.Connected] counts. If the cluster has more nodes, it prefers those that lag.
-func (role Role) Status(connected int, offsets map[string]uint64, lags map[string]time.Duration) Status {
-	s := Status{Role: role, offsets: offsets, lags: lags}
+func (role Role) Status(connected int, progress Progress) Status {
+	s := Status{Role: role, Progress: progress}
 	if len(s.replicas) > connected {
 		byLag := func(a, b Instance) int { return cmp.Compare(s.lag(b.Node), s.lag(a.Node)) }
 		s.replicas = slices.SortedStableFunc(slices.Values(s.replicas), byLag)[:connected]
@@ -69,10 +76,21 @@ func (role Role) Status(connected int, offsets map[string]uint64, lags map[strin
 }
 
 // offset is at most this node's own, because tools subtract a replica's offset from its master's.
-func (s Status) offset(node string) int64 { return int64(min(s.offsets[node], s.offsets[s.self])) }
+func (s Status) offset(node string) int64 { return int64(min(s.Offsets[node], s.Offsets[s.self])) }
 
 // lag is in seconds.
-func (s Status) lag(node string) int64 { return int64(s.lags[node] / time.Second) }
+func (s Status) lag(node string) int64 { return int64(s.Lags[node] / time.Second) }
+
+// syncing reports whether this replica reaches its master, but could not help it with a commit yet. As in Redis, its link is down then.
+func (s Status) syncing() bool { return s.linked && (!s.Synced || s.Behind[s.self]) }
+
+// state returns that of a replica of this master.
+func (s Status) state(node string) string {
+	if s.Behind[node] {
+		return "send_bulk"
+	}
+	return "online"
+}
 
 // hostPort returns "?" for an unknown host, as Redis Sentinel does.
 func (i Instance) hostPort() (string, int) {
@@ -101,7 +119,8 @@ func (s Status) Info(priority int64) []string {
 	lines = append(lines, fmt.Sprintf("connected_slaves:%d", len(s.replicas)))
 	for i, replica := range s.replicas {
 		host, port := replica.hostPort()
-		lines = append(lines, fmt.Sprintf("slave%d:ip=%s,port=%d,state=online,offset=%d,lag=%d", i, host, port, s.offset(replica.Node), s.lag(replica.Node)))
+		lines = append(lines, fmt.Sprintf("slave%d:ip=%s,port=%d,state=%s,offset=%d,lag=%d",
+			i, host, port, s.state(replica.Node), s.offset(replica.Node), s.lag(replica.Node)))
 	}
 	return append(lines, fmt.Sprint("master_repl_offset:", s.offset(s.self)))
 }
@@ -110,16 +129,19 @@ func (s Status) replicaInfo(priority int64) []string {
 	host, port := s.master.hostPort()
 	seconds := strconv.Itoa(int(s.silence.Seconds()))
 	lines := []string{"role:slave", "master_host:" + host, "master_port:" + strconv.Itoa(port)}
-	if s.linked {
-		lines = append(lines, "master_link_status:up", "master_last_io_seconds_ago:"+seconds)
-	} else {
-		lines = append(lines, "master_link_status:down", "master_last_io_seconds_ago:-1", "master_link_down_since_seconds:"+seconds)
+	switch {
+	case s.syncing():
+		lines = append(lines, "master_link_status:down", "master_last_io_seconds_ago:-1", "master_sync_in_progress:1")
+	case s.linked:
+		lines = append(lines, "master_link_status:up", "master_last_io_seconds_ago:"+seconds, "master_sync_in_progress:0")
+	default:
+		lines = append(lines, "master_link_status:down", "master_last_io_seconds_ago:-1", "master_link_down_since_seconds:"+seconds, "master_sync_in_progress:0")
 	}
 	readOnly := "slave_read_only:0"
 	if s.readOnly {
 		readOnly = "slave_read_only:1"
 	}
-	lines = append(lines, "master_sync_in_progress:0", fmt.Sprint("slave_repl_offset:", s.offset(s.self)))
+	lines = append(lines, fmt.Sprint("slave_repl_offset:", s.offset(s.self)))
 	if s.witness { // as a replica of Redis that is neither promoted nor shown to clients
 		return append(lines, "slave_priority:0", readOnly, "replica_announced:0", "ringraft_witness:1")
 	}
@@ -148,10 +170,14 @@ func (s Status) replicaReply(r *wire.Reply) {
 	r.Array(5)
 	r.Texts("slave", host)
 	r.Integer(int64(port))
-	if s.linked {
+	switch {
+	case s.syncing():
+		r.Text("sync")
+		r.Integer(-1)
+	case s.linked:
 		r.Text("connected")
 		r.Integer(s.offset(s.self))
-	} else {
+	default:
 		r.Text("connect")
 		r.Integer(-1)
 	}

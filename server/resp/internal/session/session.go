@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
+	"github.com/ringraft/ringraft/server/resp/internal/stats"
 	"github.com/ringraft/ringraft/server/resp/internal/tracking"
 	"github.com/ringraft/ringraft/server/resp/internal/waiting"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
@@ -48,6 +49,7 @@ type Session struct {
 	SawReplica  atomic.Bool                    // the last role that the node has reported to this client is that of a replica
 
 	Options    caller.Options // the user, the read level in effect, and the log indexes that the client has seen
+	Stopwatch  stats.Stopwatch
 	OrderByKey bool
 	ReadOnly   bool             // after READONLY
 	Tracking   *tracking.Client // nil: CLIENT TRACKING is off

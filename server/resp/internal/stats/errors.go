@@ -9,8 +9,14 @@ import (
 	"sync/atomic"
 )
 
-// maxErrorKinds bounds the kinds of errors that are counted. Redis has the same limit.
-const maxErrorKinds = 128
+// These bound the kinds of errors that are counted. Redis has the same limits.
+const (
+	maxErrorKinds = 128
+	maxKindLength = 30 // bytes
+)
+
+// asFieldName replaces what divides the text of INFO, as Redis does. Scripts choose their own errors.
+var asFieldName = strings.NewReplacer(":", "_", "#", "_", "\r", "_", "\n", "_")
 
 // Errors counts error replies by their first word. The zero value works.
 type Errors struct {
@@ -22,7 +28,11 @@ type Errors struct {
 
 // Add counts an error.
 func (e *Errors) Add(text string) {
-	kind, _, _ := strings.Cut(text[:min(len(text), 64)], " ")
+	kind, _, isWord := strings.Cut(text[:min(len(text), maxKindLength+1)], " ")
+	if !isWord {
+		kind = "ERR"
+	}
+	kind = asFieldName.Replace(kind)
 	e.Total.Add(1)
 	e.mu.Lock()
 	defer e.mu.Unlock()

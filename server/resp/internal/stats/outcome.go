@@ -40,10 +40,11 @@ type Outcome struct {
 	Failure  error // the reply, if it is an error
 	Rejected bool  // the command has not run
 
-	Took       time.Duration
-	Queued     bool      // its time is a part of that of EXEC
-	Burst      int       // the number of calls, or 0 for a single one
-	BurstBegun time.Time // zero if the burst was not timed
+	Took       time.Duration // as the client has waited
+	Share      time.Duration // the part of Took that no other command gets, see [Timing]
+	Queued     bool          // its time is a part of that of EXEC
+	Burst      int           // the number of calls, or 0 for a single one
+	BurstBegun time.Time     // zero if the burst was not timed
 }
 
 // Count adds an outcome to the node's counters, and to those of its command. command is nil for an unknown one.
@@ -65,7 +66,7 @@ func (c *Counters) Count(command *usage.Counts, o *Outcome) {
 	case o.Queued:
 		command.Calls.Add(1)
 	default:
-		command.Add(o.Took)
+		command.AddShared(o.Took, o.Share)
 	}
 	if o.Failure != nil {
 		command.Failed.Add(1)
