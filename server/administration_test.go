@@ -2,10 +2,12 @@ package server
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
 	"testing"
+	"time"
 )
 
 func TestShutdownStopsTheNodeWithoutAFailure(t *testing.T) {
@@ -69,4 +71,35 @@ func TestAPauseEndsWhenItsNodeStops(t *testing.T) {
 	succeed(t, replies(t, addresses[2], "CLIENT PAUSE 3600000 ALL", "+OK +OK"))
 	succeed(t, cluster.nodeLocked("n3").node.Close())
 	succeed(t, replies(t, addresses[0], "PING", "+PONG"))
+}
+
+func TestShutdownWaitsWhileTheNodeIsNeeded(t *testing.T) {
+	t.Parallel()
+	cluster := NewLocal(t, LocalConfig{Nodes: 3, Groups: 1})
+	cluster.Stop("n1")
+	cluster.Stop("n3")
+	cluster.nodes[2].cfg.StopWait = time.Hour
+	cluster.Start("n3")
+	n := cluster.nodes[2].node
+	soon(t, n, func() error { return replies(t, n.Redis(), "SET k v", "+OK +OK") })
+	succeed(t, replies(t, n.Redis(), "SHUTDOWN ABORT", "No shutdown in progress"))
+
+	blocked := bufio.NewScanner(sayTo(t, n.Redis(), "PING\nSHUTDOWN"))
+	readLine(t, blocked, "+PONG")
+	soon(t, n, func() error {
+		if !n.shard.Status().ToldToStop {
+			return errors.New("the node does not wait")
+		}
+		return nil
+	})
+	succeed(t, replies(t, n.Redis(), "GET k\nSHUTDOWN ABORT", "$1 v +OK +OK"))
+	readLine(t, blocked, "-ERR Errors trying to SHUTDOWN")
+	if n.shard.Status().ToldToStop {
+		t.Error("after the abort, the node tells the others that it stops")
+	}
+
+	n.Stop()
+	succeed(t, replies(t, n.Redis(), "SHUTDOWN ABORT", "cannot be aborted"))
+	sayTo(t, n.Redis(), "SHUTDOWN NOW").Close()
+	<-n.Done()
 }

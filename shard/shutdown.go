@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringraft/ringraft/placement/roster"
 	"github.com/ringraft/ringraft/shard/health"
@@ -14,7 +15,7 @@ import (
 	"github.com/ringraft/ringraft/shard/source"
 )
 
-// Shutdown has the steps before [Node.Close] with which a node stops without harm: MayStopAsTold, Drain and FinishArchive.
+// Shutdown has the steps before [Node.Close] with which a node stops without harm: AwaitTurn, Drain and FinishArchive.
 type Shutdown struct {
 	cluster  *metagroup.View
 	meta     func() *metagroup.Replica
@@ -64,29 +65,32 @@ func drain(ctx context.Context, r *consensus.Replica, over func() error) error {
 }
 
 // MayStop returns nil if each group keeps a working majority without this node. Otherwise the error gives the reason in one sentence.
-// It also returns nil where waiting cannot help: for a group with one wanted replica, and in a cluster of fewer than three nodes.
+// It also returns nil where waiting cannot help: with one wanted replica, and in a cluster of fewer than three nodes.
 func (s *Shutdown) MayStop(ctx context.Context) error {
-	if s.meta() == nil || s.cluster.Map().Epoch == 0 {
-		return nil // it serves no group yet
+	if !s.servesGroups() {
+		return nil
 	}
 	return s.check.MayStop(ctx)
 }
 
-// MayStopAsTold is [Shutdown.MayStop] for a node that will stop as soon as it may. Call it again and again. It also returns nil when all
-// nodes that answer have been waiting to stop for 15 s.
-func (s *Shutdown) MayStopAsTold(ctx context.Context) error {
-	s.check.NoteStopRequest()
-	err := s.MayStop(ctx)
-	if s.check.IsShutdown() {
+// AwaitTurn waits until the node may stop, or until waiting is futile. Nodes that wait together get their turns one by one. After the
+// limit or the end of ctx, it returns why the node is still needed.
+func (s *Shutdown) AwaitTurn(ctx context.Context, limit time.Duration) error {
+	if !s.servesGroups() {
 		return nil
 	}
-	return err
+	return s.check.Await(ctx, limit)
 }
+
+// Withdraw tells the other nodes that this one keeps running, after AwaitTurn has returned.
+func (s *Shutdown) Withdraw() { s.check.Withdraw() }
+
+func (s *Shutdown) servesGroups() bool { return s.meta() != nil && s.cluster.Map().Epoch != 0 }
 
 // FinishArchive returns nil when the archive has all writes that the node has acknowledged, or if there is no archive. Call it after
 // [Shutdown.Drain], when the node serves no clients any more.
 func (s *Shutdown) FinishArchive(ctx context.Context) error {
-	if s.archiver == nil || s.meta() == nil || s.cluster.Map().Epoch == 0 {
+	if s.archiver == nil || !s.servesGroups() {
 		return nil
 	}
 	return s.archiver.Finish(ctx)

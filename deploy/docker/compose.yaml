@@ -3,7 +3,7 @@
 x-node: &node
   build: {context: ../.., dockerfile: deploy/docker/Dockerfile}
   restart: unless-stopped # on-failure would leave the nodes down after a reboot
-  stop_grace_period: 30s
+  stop_grace_period: 40s
 x-environment: &environment
   RINGRAFT_INIT: n1=n1:7411,n2=n2:7411,n3=n3:7411
   RINGRAFT_NATIVE: 0.0.0.0:7401

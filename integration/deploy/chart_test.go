@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -69,9 +70,6 @@ type container struct {
 	Env            []variable
 	ReadinessProbe httpHandler `yaml:"readinessProbe"`
 	LivenessProbe  httpHandler `yaml:"livenessProbe"`
-	Lifecycle      struct {
-		PreStop httpHandler `yaml:"preStop"`
-	}
 }
 
 // pods are processes that run what the chart says, in place of Kubernetes.
@@ -119,7 +117,6 @@ func TestChart(t *testing.T) {
 	stop := p.write()
 	for i := range p.Nodes {
 		n := p.Nodes[len(p.Nodes)-1-i] // in the order of Kubernetes
-		p.await(n, p.set.Lifecycle.PreStop)
 		n.Stop()
 		n.Start()
 		p.awaitReady(n)
@@ -192,11 +189,14 @@ func TestChartWithAWitness(t *testing.T) {
 	for _, set := range [][]*livecluster.Node{{p.Nodes[1], p.Nodes[0]}, {witness}} {
 		updates.Go(func() {
 			for _, n := range set {
-				p.await(n, p.set.Lifecycle.PreStop)
-				if stopped.Add(1) > 1 {
-					t.Errorf("%s may stop while another pod is stopped", n.ID)
-				}
 				n.Stop()
+				if stopped.Add(1) > 1 {
+					t.Errorf("%s has stopped while another pod is stopped", n.ID)
+				}
+				_, err := p.Client.Set(t.Context(), "without "+n.ID, nil)
+				if err != nil {
+					t.Errorf("while %s is stopped: %v", n.ID, err)
+				}
 				stopped.Add(-1)
 				n.Start()
 				p.awaitReady(n)
@@ -273,12 +273,7 @@ func (p *pods) loseVolumes() {
 		suite.Eventually(p.T, n.ID+" waits", func() error { return n.LogHas("no majority") })
 		p.await(n, p.set.LivenessProbe)
 	}
-	for _, n := range p.Nodes { // kubectl scale --replicas 0
-		p.await(n, p.set.Lifecycle.PreStop)
-	}
-	for _, n := range p.Nodes {
-		n.Stop()
-	}
+	p.stopTogether(p.Nodes) // kubectl scale --replicas 0
 	survivor := p.Nodes[0]
 	recovery := exec.Command(livecluster.Program(p.T), p.recoveryArgs(survivor)...)
 	recovery.Stdin = strings.NewReader(survivor.ID + "\n")
@@ -311,35 +306,39 @@ func (p *pods) recoveryArgs(n *livecluster.Node) []string {
 // uninstall tells all pods to stop. The first one is gone before the others hear of it.
 func (p *pods) uninstall() {
 	p.Nodes[0].Stop()
-	ctx, cancel := context.WithTimeout(p.T.Context(), 2*time.Minute)
-	defer cancel()
-	var hooks sync.WaitGroup
-	for _, n := range p.Nodes[1:] {
-		hooks.Go(func() {
-			if _, err := askPod(ctx, n, p.set.Lifecycle.PreStop); err != nil {
-				p.T.Errorf("the hook of %s: %v", n.ID, err)
-			}
-		})
+	p.stopTogether(p.Nodes[1:])
+}
+
+func (p *pods) stopTogether(nodes []*livecluster.Node) {
+	p.T.Helper()
+	for _, n := range nodes {
+		n.Signal(syscall.SIGTERM)
 	}
-	hooks.Wait()
+	for _, n := range nodes {
+		if code := n.Wait(); code != 0 {
+			p.T.Errorf("%s has exit code %d", n.ID, code)
+		}
+	}
 }
 
 // checkNoSecondPodStops does what an upgrade does while the first pod is down: it tells the last one to stop.
 func (p *pods) checkNoSecondPodStops() {
 	p.T.Helper()
-	down, next, hook := p.Nodes[0], p.Nodes[len(p.Nodes)-1], p.set.Lifecycle.PreStop
+	down, next := p.Nodes[0], p.Nodes[len(p.Nodes)-1]
 	down.Kill()
-	suite.Eventually(p.T, "the hook of "+next.ID+" waits", func() error {
-		ctx, cancel := context.WithTimeout(p.T.Context(), 2*time.Second)
-		defer cancel()
-		if _, err := askPod(ctx, next, hook); !errors.Is(err, context.DeadlineExceeded) {
-			return errors.Join(errors.New("it has ended, so Kubernetes would stop the node"), err)
-		}
-		return nil
-	})
+	next.Signal(syscall.SIGTERM)
+	err := next.AwaitLog(suite.Timeout, "since "+down.ID+" is stopping or down")
+	if err != nil {
+		p.T.Fatal(err)
+	}
 	p.awaitReady(next)
+	p.Cluster.Set("written", "while the pod waits")
 	down.Start()
-	p.await(next, hook)
+	if code := next.Wait(); code != 0 {
+		p.T.Fatalf("%s has exit code %d", next.ID, code)
+	}
+	next.Start()
+	p.awaitReady(next)
 	p.awaitReady(down)
 }
 
@@ -353,7 +352,6 @@ func (p *pods) awaitIdle(n *livecluster.Node, times int) {
 		return nil
 	})
 	p.await(n, p.set.LivenessProbe)
-	p.await(n, p.set.Lifecycle.PreStop)
 	if _, err := askPod(p.T.Context(), n, p.set.ReadinessProbe); err == nil {
 		p.T.Errorf("%s is ready, although it was removed", n.ID)
 	}
@@ -480,7 +478,7 @@ func (p *pods) awaitReady(n *livecluster.Node) {
 	p.await(n, p.set.ReadinessProbe)
 }
 
-// await repeats a probe or a hook until it succeeds.
+// await repeats a probe until it succeeds.
 func (p *pods) await(n *livecluster.Node, h httpHandler) {
 	p.T.Helper()
 	suite.Eventually(p.T, n.ID+" answers "+h.HTTPGet.Path, func() error {
@@ -491,7 +489,7 @@ func (p *pods) await(n *livecluster.Node, h httpHandler) {
 	})
 }
 
-// askPod does what Kubernetes does for a probe or a hook. The answer's body is closed.
+// askPod does what Kubernetes does for a probe. The answer's body is closed.
 func askPod(ctx context.Context, n *livecluster.Node, h httpHandler) (*http.Response, error) {
 	web := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.ToLower(h.HTTPGet.Scheme)+"://"+n.HTTP+h.HTTPGet.Path, nil)

@@ -145,7 +145,11 @@ func checkChartValues(t *testing.T) {
 		"own --memory":    {"environment: {RINGRAFT_MEMORY: 1GiB}", []string{memory + `"1GiB"`}, nil},
 		"digits":          {"{image: {tag: 20261226}, users: [{name: 7, may: admin}]}", []string{`"ringraft:20261226"`, "name: ringraft\n          image: \"ringraft:20261226\"", `\"name\":\"7\"`}, nil},
 		"metrics":         {"serviceMonitor: {enabled: true}", []string{"jobLabel: app.kubernetes.io/name"}, nil},
-		"no certificates": {"insecure: true", []string{`"/readyz?stop=wait", port: admin, scheme: HTTP}`}, []string{"/certs"}},
+		"no certificates": {"insecure: true", []string{`/readyz, port: admin, scheme: HTTP}`}, []string{"/certs"}},
+		"a stop":          {"", []string{`RINGRAFT_STOP_WAIT, value: "86370s"`}, []string{"preStop"}},
+		"a short grace":   {"terminationGracePeriodSeconds: 40", []string{`RINGRAFT_STOP_WAIT, value: "20s"`}, nil},
+		"an older image":  {"image: {tag: 1.5.0}", []string{`"/readyz?stop=wait", port: admin, scheme: HTTPS}`}, nil},
+		"a later image":   {"image: {tag: 1.10.0}", nil, []string{"preStop"}},
 	} {
 		out, err := renderChart(t, c.values)
 		if err != nil {

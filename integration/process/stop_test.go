@@ -42,6 +42,55 @@ func TestNodeStopsWhoeverHoldsOn(t *testing.T) {
 	}
 }
 
+// TestANeededNodeKeepsServingAfterSIGTERM has a limit that no slow machine reaches.
+func TestANeededNodeKeepsServingAfterSIGTERM(t *testing.T) {
+	t.Parallel()
+	c := livecluster.Start(t, 3, "--groups", "1", "--stop-wait", "1h")
+	c.WaitCaughtUp()
+	n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	n1.Stop()
+	n2.Signal(syscall.SIGTERM)
+	suite.Eventually(t, "n2 says why it waits", func() error { return n2.LogHas("no working majority, since n1 is stopping or down") })
+	c.Set("written", "while n2 waits")
+	n1.Start()
+	if code := n2.Wait(); code != 0 {
+		t.Fatalf("n2 has exit code %d", code)
+	}
+	c.Want("written", "while n2 waits")
+
+	n3.Signal(syscall.SIGINT)
+	suite.Eventually(t, "n3 says why it waits", func() error { return n3.LogHas("since n2 is stopping or down") })
+	n3.Stop() // the second signal
+	if err := n3.LogHas("node has stopped"); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestAWholeClusterStopsBeforeTheDefaultLimit also has the archive, which the last nodes can complete only together.
+func TestAWholeClusterStopsBeforeTheDefaultLimit(t *testing.T) {
+	t.Parallel()
+	c := livecluster.New(t, 3, "--groups", "2", "--archive", t.TempDir())
+	for _, n := range c.Nodes {
+		n.Wrapper = []string{"env", "-u", "RINGRAFT_STOP_WAIT"}
+	}
+	c.StartAll()
+	c.Set("k", "v")
+	c.WaitCaughtUp()
+	for _, n := range c.Nodes {
+		n.Signal(syscall.SIGTERM)
+	}
+	var said string
+	for _, n := range c.Nodes {
+		if code := n.Wait(); code != 0 {
+			t.Errorf("%s has exit code %d", n.ID, code)
+		}
+		said += n.WholeLog()
+	}
+	if !strings.Contains(said, "waiting cannot help") || strings.Contains(said, "--stop-wait has passed") {
+		t.Error("the last nodes have not noticed that the whole cluster stops")
+	}
+}
+
 // TestSecondSignalEndsTheNodeAtOnce sends SIGTERM again while a write that nobody
 // can commit keeps the first stop waiting.
 func TestSecondSignalEndsTheNodeAtOnce(t *testing.T) {

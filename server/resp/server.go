@@ -90,8 +90,8 @@ type ServerConfig struct {
 	KeepAlive *stream.KeepAlive
 	// Priority is the replica-priority of Node, and CONFIG SET changes it. With nil, that has no effect.
 	Priority *priority.Setting
-	// Stopper begins to stop the node, for SHUTDOWN. It must not block. With nil, SHUTDOWN fails.
-	Stopper interface{ Stop() }
+	// Stopper stops the node, for SHUTDOWN. With nil, SHUTDOWN fails.
+	Stopper Stopper
 
 	// RedisServer has what only a node in place of redis-server has. It may be nil.
 	RedisServer *startup.Front

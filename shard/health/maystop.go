@@ -1,7 +1,9 @@
 package health
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -10,11 +12,12 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/placement"
 )
 
 // This file decides whether a node may stop. A rolling restart must keep each majority, but the shutdown of a whole cluster must not
-// wait for one.
+// wait for one. See "Stopping in turn" in docs/decisions/0046-members.md.
 //
 // Several nodes may be told to stop at once. A node that finds its groups safe claims its turn: its status says that it is stopping. Then it
 // looks again. So of two nodes, at least one sees the other's claim, and withdraws. If both do, chance decides who tries first.
@@ -23,10 +26,14 @@ const (
 	stopCheckAge = 250 * time.Millisecond
 	// claimBackoff is the longest pause after a withdrawn claim.
 	claimBackoff = time.Second
-	// stopRequestAge is how long a node counts as told to stop after its last call of MayStopAsTold.
+	// stopRequestAge is how long a node counts as told to stop after Await has returned. A hook's signal comes within that time.
 	stopRequestAge = 30 * time.Second
-	// shutdownTime is how long all nodes that answer must be told to stop. A short fault of the network must not look like a shutdown.
-	shutdownTime = 15 * time.Second
+	// maxPatience is the longest time for which a node waits although that seems futile. A short fault of the network must not look like a
+	// shutdown.
+	maxPatience = 15 * time.Second
+	// joinTime bounds the wait for the other nodes of a shutdown, and joinPoll is the time between two looks at them.
+	joinTime = 2 * time.Second
+	joinPoll = 10 * time.Millisecond
 )
 
 // StopCheck decides whether this node may stop. Any client may ask, so other nodes are checked at most once in stopCheckAge.
@@ -44,8 +51,8 @@ type StopCheck struct {
 	claiming bool   // the running check has claimed the turn
 	logged   string // why the node is held
 
-	requested time.Time // the last call of MayStopAsTold
-	opposed   time.Time // the last time that a node was not told to stop
+	requested time.Time // the last time that Await has asked
+	hopeful   time.Time // the last time that waiting could help
 	granted   time.Time // the last time that a claim has held
 }
 
@@ -63,29 +70,89 @@ func (c *StopCheck) HasStopRequest() bool {
 	return time.Since(c.requested) < stopRequestAge
 }
 
-// NoteStopRequest notes that the node will stop as soon as it may.
-func (c *StopCheck) NoteStopRequest() {
+// Await is for a node that will stop as soon as it may. It returns nil when the node has its turn, or when waiting has been futile for a
+// fifth of the limit, or for maxPatience. After the limit or the end of ctx, it returns why the node is still needed.
+func (c *StopCheck) Await(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	patience := min(limit/5, maxPatience)
+	for {
+		c.noteRequest()
+		err := c.MayStop(ctx)
+		if err == nil {
+			return nil
+		}
+		if c.futileFor() >= patience {
+			c.Log.Info("node stops, because waiting cannot help: all nodes that answer are stopping, or its groups have no majority anyway")
+			c.joinShutdown(ctx)
+			return nil
+		}
+		if !tasks.Pause(ctx, stopCheckAge) {
+			return c.lastReason()
+		}
+	}
+}
+
+// Withdraw notes that the node keeps running after all. Call it after Await has returned.
+func (c *StopCheck) Withdraw() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.requested = time.Time{}
+	c.granted = time.Time{}
+}
+
+func (c *StopCheck) noteRequest() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.requested) >= stopRequestAge {
-		c.opposed = time.Now()
+		c.hopeful = time.Now()
 		c.expires = time.Time{} // the last answer was for a node that was not told
 		c.logged = ""
 	}
 	c.requested = time.Now()
 }
 
-// IsShutdown reports whether all nodes that answer have been waiting to stop for shutdownTime.
-func (c *StopCheck) IsShutdown() bool {
+func (c *StopCheck) futileFor() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.at.Sub(c.opposed) >= shutdownTime
+	return c.at.Sub(c.hopeful)
 }
 
-func keepsRunning(s clusterop.NodeStatus) bool { return s.State != StateDown && !s.ToldToStop }
+// lastReason does not come from a check that was cut short, in which all nodes seem to be down.
+func (c *StopCheck) lastReason() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return errors.New(cmp.Or(c.logged, c.Self+" has not heard from the other nodes in time"))
+}
+
+// joinShutdown lets the last nodes of a cluster stop together. Each needs the others to complete the archive.
+func (c *StopCheck) joinShutdown(ctx context.Context) {
+	c.mu.Lock()
+	c.granted = time.Now()
+	c.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, joinTime)
+	defer cancel()
+	stillWaits := func(s clusterop.NodeStatus) bool { return s.ToldToStop && s.State != StateDraining }
+	nodes := Neighbours(c.Self, *c.Map())
+	for len(nodes) > 0 && ctx.Err() == nil {
+		answers := c.Statuses(ctx, nodes)
+		nodes = nil
+		for _, s := range answers {
+			if stillWaits(s) {
+				nodes = append(nodes, s.Node)
+			}
+		}
+		if len(nodes) > 0 {
+			tasks.Pause(ctx, joinPoll)
+		}
+	}
+}
 
 // MayStop returns nil if each group keeps a working majority without this node.
 func (c *StopCheck) MayStop(ctx context.Context) error {
+	if !survivesStops(*c.Map()) {
+		return nil
+	}
 	due, err := c.beginCheck()
 	if !due {
 		return err
@@ -96,12 +163,13 @@ func (c *StopCheck) MayStop(ctx context.Context) error {
 		c.claim()
 		answers, err = c.look(ctx)
 	}
+	futile := told && err != nil && ctx.Err() == nil && isWaitFutile(c.Self, *c.Map(), answers)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endCheckLocked(err)
-	if ctx.Err() != nil || slices.ContainsFunc(answers, keepsRunning) {
-		c.opposed = c.at
+	if !futile {
+		c.hopeful = c.at
 	}
 	if told && err != nil && ctx.Err() == nil && c.logged != err.Error() {
 		c.logged = err.Error()
@@ -149,24 +217,61 @@ func (c *StopCheck) endCheckLocked(answer error) {
 // look asks the neighbours. The error says why this node must not stop.
 func (c *StopCheck) look(ctx context.Context) ([]clusterop.NodeStatus, error) {
 	answers := c.Statuses(ctx, Neighbours(c.Self, *c.Map()))
+	return answers, MayStop(c.Self, *c.Map(), answers)
+}
+
+// MayStop returns nil if each group keeps a working majority without a node. Otherwise the error gives the reason in one sentence. The
+// answers must include those of the node's [Neighbours].
+func MayStop(node string, m placement.Map, answers []clusterop.NodeStatus) error {
+	groups := groupsNeeding(node, m, answers)
+	if len(groups) == 0 {
+		return nil
+	}
+	return op.Unavailable("%s must not stop: %s would have no working majority%s; see ringraft cluster status", node, groupNames(groups), causeOfNeed(node, m, answers))
+}
+
+// causeOfNeed returns the clause that says why the other nodes are not enough, or "".
+func causeOfNeed(node string, m placement.Map, answers []clusterop.NodeStatus) string {
 	var away []string
 	for _, s := range answers {
-		if s.Node != c.Self && (s.State == StateDraining || s.State == StateDown) {
+		if s.Node != node && isAway(s) {
 			away = append(away, s.Node)
 		}
 	}
-	groups := groupsNeeding(c.Self, *c.Map(), answers)
-	if len(groups) == 0 {
-		return answers, nil
-	}
-	cause := ""
 	if len(away) > 0 {
-		cause = ", since " + names(away) + plural(len(away), " is", " are") + " stopping or down"
+		return ", since " + names(away) + plural(len(away), " is", " are") + " stopping or down"
 	}
-	for _, p := range Diagnose(*c.Map(), answers).Problems {
-		if cause == "" && p.Cause == BrokenLink {
-			cause = ", since " + p.linkFact()
+	problems := Diagnose(m, answers).Problems
+	for _, p := range problems {
+		if p.Cause == BrokenLink {
+			return ", since " + p.linkFact()
 		}
 	}
-	return answers, op.Unavailable("%s must not stop: %s would have no working majority%s; see ringraft cluster status", c.Self, groupNames(groups), cause)
+	for _, p := range problems {
+		if p.Cause == Behind && !slices.Contains(p.Nodes, node) {
+			return ", since " + names(p.Nodes) + plural(len(p.Nodes), " has", " have") + " not caught up"
+		}
+	}
+	return ""
+}
+
+func isAway(s clusterop.NodeStatus) bool { return s.State == StateDraining || s.State == StateDown }
+
+// survivesStops reports whether a cluster is built to work without one of its nodes.
+func survivesStops(m placement.Map) bool { return len(m.Nodes) >= 3 && m.WantedCopies() > 1 }
+
+// isWaitFutile reports whether all nodes that answer are told to stop, or the groups that need a node have no majority even with it.
+func isWaitFutile(node string, m placement.Map, answers []clusterop.NodeStatus) bool {
+	keepsRunning := func(s clusterop.NodeStatus) bool { return !isAway(s) && !s.ToldToStop }
+	if !slices.ContainsFunc(answers, keepsRunning) {
+		return true
+	}
+	var lost []uint64
+	for _, p := range Diagnose(m, answers).Problems {
+		if p.Cause == NoMajority {
+			lost = append(lost, p.Groups...)
+		}
+	}
+	works := func(group uint64) bool { return !slices.Contains(lost, group) }
+	return !slices.ContainsFunc(groupsNeeding(node, m, answers), works)
 }

@@ -36,13 +36,13 @@ func AwaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint
 // groupsNeeding returns the groups that have no working majority without a node, or no copy in memory. The nodes of that majority must
 // reach each other.
 func groupsNeeding(self string, m placement.Map, answers []clusterop.NodeStatus) (groups []uint64) {
-	if len(m.Nodes) < 3 {
+	if !survivesStops(m) {
 		return nil
 	}
 	d, held := newDiagnosis(m, answers), append(m.Replicas(self), meta.Group)
 	for _, id := range sortedKeys(d.groups) {
 		voters, leader := d.groups[id], d.leader(id)
-		if !slices.Contains(voters, self) || !slices.Contains(held, id) || id != meta.Group && m.WantedCopies() == 1 {
+		if !slices.Contains(voters, self) || !slices.Contains(held, id) {
 			continue
 		}
 		var current []string

@@ -138,7 +138,7 @@ resources:
 # The limits of a new cluster follow from that memory. If yours has a fixed max-bytes, give it here to be warned of too little memory.
 maxBytes: ""
 
-# A pod that is told to stop keeps running while a group would lose its majority without it, for at most this time.
+# A pod that is told to stop keeps running while a group would lose its majority without it, for this time less 30 s for the handover.
 terminationGracePeriodSeconds: 86400
 
 # The pause between two pods of a rolling restart. Keep it above the time for which DNS has a pod's old address, usually 30 s.

@@ -32,11 +32,12 @@ type Process struct {
 	ended    chan struct{}
 }
 
-// Env returns the environment without the variables that configure the program, and with more.
+// Env returns the environment without the variables that configure the program, and with more. Many tests stop a majority on purpose, so
+// nodes do not wait for their turn to stop, unless a test removes or replaces RINGRAFT_STOP_WAIT.
 func Env(more ...string) []string {
 	env := slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "RINGRAFT_") })
 	// Under the race detector, a process would wait a second before it ends.
-	return slices.Concat([]string{"GORACE=atexit_sleep_ms=0"}, env, more)
+	return slices.Concat([]string{"GORACE=atexit_sleep_ms=0", "RINGRAFT_STOP_WAIT=0"}, env, more)
 }
 
 // Start starts a command, and appends its output to a file. A Stdout that is set stays as it is.

@@ -5,19 +5,16 @@ import (
 	"fmt"
 	"net/http"
 	"time"
-
-	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 const (
 	maxStopWaits = 4              // requests that wait until the node may stop; more get status 503
 	stopPatience = 24 * time.Hour // how long each waits at most
-	stopPause    = 250 * time.Millisecond
 )
 
 // readiness answers /readyz. With the parameter stop, it answers whether the node may stop.
 func readiness(cfg Config) http.HandlerFunc {
-	wait := make(places, maxStopWaits).limit(awaitStop(cfg.MayStopAsTold))
+	wait := make(places, maxStopWaits).limit(awaitStop(cfg.AwaitTurn))
 	return func(out http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
 		switch mode := query.Get("stop"); {
@@ -40,14 +37,10 @@ func readiness(cfg Config) http.HandlerFunc {
 }
 
 // awaitStop answers as soon as the node may stop.
-func awaitStop(mayStop func(context.Context) error) http.HandlerFunc {
+func awaitStop(awaitTurn func(context.Context, time.Duration) error) http.HandlerFunc {
 	return func(out http.ResponseWriter, r *http.Request) {
-		ctx, end := r.Context(), time.Now().Add(stopPatience)
+		end := time.Now().Add(stopPatience)
 		_ = http.NewResponseController(out).SetWriteDeadline(end.Add(answerTimeout)) // an error shows at the write
-		err := mayStop(ctx)
-		for err != nil && time.Now().Before(end) && tasks.Pause(ctx, stopPause) {
-			err = mayStop(ctx)
-		}
-		answer(out, err)
+		answer(out, awaitTurn(r.Context(), stopPatience))
 	}
 }

@@ -23,7 +23,11 @@ func TestReadinessTellsWhetherTheNodeMayStop(t *testing.T) {
 		serve := readiness(Config{
 			Ready:    func() error { return nil },
 			Shortage: func() string { return "n2 does not answer" },
-			MayStop:  mayStop, MayStopAsTold: mayStop,
+			MayStop:  mayStop,
+			AwaitTurn: func(ctx context.Context, limit time.Duration) error {
+				time.Sleep(min(limit, time.Until(back)))
+				return mayStop(ctx)
+			},
 		})
 		for _, test := range []struct {
 			query  string

@@ -55,8 +55,8 @@ type Config struct {
 	Users *access.Directory
 	// Requests are the node's notes about requests, for administrators: they have keys and values.
 	Requests *reqlog.Log
-	// MayStopAsTold takes the place of MayStop for a request that waits.
-	MayStopAsTold func(context.Context) error
+	// AwaitTurn takes the place of MayStop for a request that waits. It returns after the limit at the latest.
+	AwaitTurn func(ctx context.Context, limit time.Duration) error
 	// HotKeys returns a document of the keys that clients read and write most, for administrators.
 	HotKeys func(context.Context) (any, error)
 	// Dashboard gets all other requests. The context has the user.

@@ -136,7 +136,7 @@ func serveAsRedis(ctx context.Context, cmd *console.Invocation, parsed *server.C
 	if err == nil {
 		node.plan.Listening = process.listening
 		node.plan.Serving = process.serving
-		err = superviseNode(ctx, cmd, node.cfg, node.start)
+		err = superviseNode(ctx, cmd, node.cfg, node.start, supervisor{systemd: process.systemd})
 	}
 	if failure := release(); failure != nil {
 		return errors.Join(err, fmt.Errorf("emptying the data directory: %w", failure))

@@ -17,7 +17,6 @@ import (
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
 	"github.com/ringraft/ringraft/internal/memory/sizing"
-	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server"
 	"github.com/ringraft/ringraft/shard"
 	"github.com/ringraft/ringraft/transport/certs"
@@ -26,10 +25,10 @@ import (
 // starter starts a node. Its errors name what the operator has typed.
 type starter func(server.Config) (*server.Node, error)
 
-// runNode runs a node until ctx ends or the node fails, and closes it. Meanwhile it does what
+// runNode runs a node until it has stopped as ordered, or fails, and closes it. Meanwhile it does what
 // concerns the whole process: it keeps the garbage collector's limit if ownLimit is set, and has the
 // node take snapshots when SIGUSR1 comes. A signal in reload makes it read its certificates.
-func runNode(ctx context.Context, cfg server.Config, start starter, ownLimit bool, reload <-chan os.Signal) error {
+func runNode(orders *stopOrders, cfg server.Config, start starter, ownLimit bool, reload <-chan os.Signal) error {
 	shares := sizing.Divide(cfg.ProcessMemory, cfg.ClientMemory).WithFiles(sizing.MemoryVolume(cfg.Data))
 	if cfg.Witness {
 		shares = shares.ForWitness()
@@ -48,11 +47,18 @@ func runNode(ctx context.Context, cfg server.Config, start starter, ownLimit boo
 	defer beat.Stop()
 	var unused garbage
 	ownPace := ownLimit && os.Getenv("GOGC") == ""
+	inTurn := orders.inTurn
 	for {
 		select {
-		case <-ctx.Done():
+		case <-inTurn:
+			inTurn = nil
+			node.Stop()
+		case <-orders.now:
 			return node.Close()
 		case <-node.Done():
+			if inTurn == nil { // otherwise the node may start again
+				orders.release()
+			}
 			return node.Close()
 		case <-beat.C:
 			if ownLimit {
@@ -74,14 +80,22 @@ func runNode(ctx context.Context, cfg server.Config, start starter, ownLimit boo
 
 // The rest of this file has what systemd, Docker and Kubernetes need of a node's process: its memory limit, a late stop, and no endless restarts.
 
-// superviseNode runs a node until --stop-delay after ctx has ended. A node that was removed has not failed, so nobody should restart it.
-func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Config, start starter) error {
+// supervisor is what has started the process. Both fields may be zero.
+type supervisor struct {
+	systemd  string          // its socket
+	orphaned <-chan struct{} // closed when the parent is gone
+}
+
+// superviseNode runs a node until it has stopped after the end of ctx. A node that was removed has not failed, so nobody should restart it.
+func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Config, start starter, by supervisor) error {
 	delay := cmd.CLI.Duration("stop-delay")
 	if delay < 0 {
 		return console.Usagef("--stop-delay is %v; it must be 0 or more", delay)
 	}
-	late, stop := delayed(ctx, delay)
-	defer stop()
+	orders := watchStopSignals(ctx, by.orphaned, delay, cfg.Logger)
+	defer orders.close()
+	cancel := context.AfterFunc(ctx, func() { notifySystemd(by.systemd, stopTimeExtension(cfg, delay), cfg.Logger) })
+	defer cancel()
 	limit, _ := cmd.LookupEnv("GOMEMLIMIT") // the runtime has applied it
 	reload := make(chan os.Signal, 1)
 	signal.Notify(reload, syscall.SIGHUP)
@@ -94,10 +108,10 @@ func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Conf
 	if cmd.CLI.Bool("archive-restore") {
 		start = restoringFirst(cmd, &restoring, start)
 	}
-	err := runNode(late, cfg, start, limit == "", reload)
+	err := runNode(orders, cfg, start, limit == "", reload)
 	for errors.Is(err, shard.ErrRestart) && ctx.Err() == nil {
 		cfg.Logger.Warn("the node has closed its replicas, and starts again", "node", cfg.ID, "err", err)
-		err = runNode(late, cfg, start, limit == "", reload)
+		err = runNode(orders, cfg, start, limit == "", reload)
 	}
 	if !errors.Is(err, shard.ErrRemoved) {
 		return err
@@ -107,21 +121,6 @@ func superviseNode(ctx context.Context, cmd *console.Invocation, cfg server.Conf
 		return nil
 	}
 	return console.Wrapf(idle(ctx, cfg), "idling after the removal")
-}
-
-// delayed returns a context that ends some time after ctx.
-func delayed(ctx context.Context, delay time.Duration) (_ context.Context, stop func()) {
-	late, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	var waiting sync.WaitGroup
-	waiting.Go(func() {
-		defer cancel()
-		select {
-		case <-ctx.Done():
-			tasks.Pause(late, delay)
-		case <-late.Done():
-		}
-	})
-	return late, func() { cancel(); waiting.Wait() }
 }
 
 // probeTimeout bounds a health check of a removed node.

@@ -15,12 +15,10 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/clitest"
 	"github.com/ringraft/ringraft/cmd/ringraft/internal/console"
-	"github.com/ringraft/ringraft/integration/testkit/bubble"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server"
 )
@@ -123,23 +121,6 @@ func TestOnlyABusyNodeWithASmallHeapCollectsLessOften(t *testing.T) {
 			t.Errorf("%d MiB, quiet for %d s: GOGC is %d, want %d", tc.liveMiB, tc.quiet, got, tc.want)
 		}
 	}
-}
-
-func TestANodeServesDuringItsStopDelay(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		ctx, signal := context.WithCancel(t.Context())
-		late, stop := delayed(ctx, 5*time.Second)
-		defer stop()
-		time.Sleep(time.Minute)
-		signal()
-		for _, want := range []error{nil, context.Canceled} {
-			time.Sleep(3 * time.Second)
-			if synctest.Wait(); late.Err() != want {
-				t.Errorf("the node's context has %v, want %v", late.Err(), want)
-			}
-		}
-	})
 }
 
 // TestARemovedNodeIsNotRestarted: it exits with 0 for systemd and Docker, and idles for Kubernetes.

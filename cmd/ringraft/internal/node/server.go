@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"io"
 	"log/slog"
 	"strings"
 
@@ -28,8 +27,9 @@ Each flag can also come from the environment (--native from RINGRAFT_NATIVE), or
 the YAML file --config, whose keys are the names of the flags. Flags override the
 environment, which overrides the file.
 
-SIGTERM or SIGINT hands leaderships over, and then stops the node. A second signal
-ends it at once. A node that was removed from the cluster exits with code 0.
+After SIGTERM or SIGINT, the node keeps running while a majority needs it, for at most
+--stop-wait. A second signal ends that wait. The node then hands its leaderships over,
+and a further signal ends it at once. A node that was removed from the cluster exits with code 0.
 
 Examples:
   ringraft server
@@ -53,15 +53,7 @@ func runServer(ctx context.Context, cmd *console.Invocation, parsed *server.Conf
 	if err != nil {
 		return err
 	}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	if cmd.CLI.Bool("stop-with-stdin") {
-		// It ends with the process: a read of standard input cannot be called off.
-		go func() {
-			_, _ = io.Copy(io.Discard, cmd.Stdin)
-			stop()
-		}()
-	}
+	ctx, orphaned := untilOrphaned(ctx, cmd)
 	cfg.Logger = newLogger(cmd.Console, levelOf(cmd.CLI.String("log-level")), cmd.CLI.String("log-format"))
 	warnOfUnknownVariables(cmd.Console, cfg.Logger)
 	if strings.EqualFold(cmd.CLI.String("appendonly"), "no") {
@@ -71,7 +63,7 @@ func runServer(ctx context.Context, cmd *console.Invocation, parsed *server.Conf
 		return err
 	}
 	systemd, _ := cmd.LookupEnv("NOTIFY_SOCKET")
-	return superviseNode(ctx, cmd, cfg, notifying(ctx, systemd, readyPatience, startWithFlags))
+	return superviseNode(ctx, cmd, cfg, notifying(ctx, systemd, readyPatience, startWithFlags), supervisor{systemd: systemd, orphaned: orphaned})
 }
 
 func startWithFlags(cfg server.Config) (*server.Node, error) {

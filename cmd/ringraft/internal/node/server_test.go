@@ -73,7 +73,7 @@ init:
 	want := server.Config{
 		ID: "from-flag", Data: "/env", RedisRead: "bounded=2s", RedisOrder: "connection", RedisMaxWait: 5 * time.Second, Native: "127.0.0.1:1", Peer: "127.0.0.1:2", AdvertisePeer: "host:9",
 		Init:   []server.Member{{ID: "from-flag", Peer: "127.0.0.1:2"}, {ID: "n2", Peer: "127.0.0.1:3"}},
-		Groups: 7, LeaderPlacement: "together", Replicas: 3, Insecure: true, Log: storage.LogShared, MinFree: 1 << 30, ClientMemory: 2 << 30, StopTimeout: 3 * time.Second,
+		Groups: 7, LeaderPlacement: "together", Replicas: 3, Insecure: true, Log: storage.LogShared, MinFree: 1 << 30, ClientMemory: 2 << 30, StopWait: 10 * time.Second, StopTimeout: 3 * time.Second,
 		Heartbeat: 500 * time.Millisecond, DownAfter: 2 * time.Second, StallAfter: 10 * time.Second,
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
@@ -277,6 +277,7 @@ func TestServerFlagsHaveBounds(t *testing.T) {
 		{good + " --client-memory much", "--client-memory"},
 		{good + " --down-after 0s", "--down-after"},
 		{good + " --stop-timeout 0s", "--stop-timeout"},
+		{good + " --stop-wait -1s", "--stop-wait"},
 		{good + " --log-level loud", "--log-level"},
 		{good + " --log-format xml", "--log-format"},
 		{good + " extra", "takes"},

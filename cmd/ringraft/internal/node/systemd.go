@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -32,6 +33,13 @@ func notifying(ctx context.Context, systemd string, patience time.Duration, star
 		}
 		return node, err
 	}
+}
+
+// stopTimeExtension asks systemd for the time that a stop may take, so that TimeoutStopSec need not follow the flags.
+func stopTimeExtension(cfg server.Config, delay time.Duration) string {
+	const closing = 10 * time.Second // after the handover and the archive
+	longest := delay + max(cfg.StopWait, 0) + 2*cfg.StopTimeout + closing
+	return fmt.Sprint("EXTEND_TIMEOUT_USEC=", longest.Microseconds())
 }
 
 // notifySystemd does nothing without a socket.

@@ -46,6 +46,10 @@
 {{- if and $archive.location $archive.secret }}
 {{- $envFrom = append $envFrom (dict "secretRef" (dict "name" (include "text" $archive.secret))) }}
 {{- end }}
+{{- $grace := .Values.terminationGracePeriodSeconds | default 86400 | int64 }}
+{{- /* The rest of the grace period is for --stop-delay, the handover and the archive. */}}
+{{- $stopWait := max (sub $grace 30) (div $grace 2) }}
+{{- $lacksStopWait := regexMatch `^v?1\.[0-5](\D|$)` (include "text" .Values.image.tag) }}
 {{- $init := list }}
 {{- $join := list }}
 {{- /* A new cluster forms only after all addresses in --join have answered, so these pods must exist. */}}
@@ -107,8 +111,8 @@ spec:
       {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # It includes the time that preStop waits.
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 86400 | int64 }}
+      # It includes RINGRAFT_STOP_WAIT. With the policy Parallel, an upgrade deletes a pod even if one with a lower number is down.
+      terminationGracePeriodSeconds: {{ $grace }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -173,6 +177,7 @@ spec:
               "RINGRAFT_ADVERTISE_PEER" (printf "%s:7411" $pod)
               "RINGRAFT_HTTP_HOSTS" (join "," $hosts)
               "RINGRAFT_STOP_DELAY" "5s"
+              "RINGRAFT_STOP_WAIT" (printf "%ds" $stopWait)
               "RINGRAFT_IDLE_IF_REMOVED" "true"
               "RINGRAFT_JOIN" (join "," $join)
               "RINGRAFT_REPLICAS" .Values.replicas }}
@@ -274,14 +279,14 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
-            # A node that hangs would not answer preStop either.
+            # A node that hangs would ignore SIGTERM too.
             terminationGracePeriodSeconds: 60
+          {{- if $lacksStopWait }}
+          # The program in this image has no --stop-wait.
           lifecycle:
-            # With the policy Parallel, an upgrade deletes a pod even if one with a lower number is down. This hook keeps the node
-            # running until no group needs it, or all running pods are told to stop, as in an uninstall.
-            # After that, --stop-delay lets new clients go to other nodes.
             preStop:
               httpGet: {path: "/readyz?stop=wait", port: admin, scheme: {{ $scheme }}}
+          {{- end }}
           resources: {{- $resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /data}
