@@ -150,7 +150,7 @@ func (c *StopCheck) joinShutdown(ctx context.Context) {
 
 // MayStop returns nil if each group keeps a working majority without this node.
 func (c *StopCheck) MayStop(ctx context.Context) error {
-	if !survivesStops(*c.Map()) {
+	if !SurvivesStops(*c.Map()) {
 		return nil
 	}
 	due, err := c.beginCheck()
@@ -257,8 +257,8 @@ func causeOfNeed(node string, m placement.Map, answers []clusterop.NodeStatus) s
 
 func isAway(s clusterop.NodeStatus) bool { return s.State == StateDraining || s.State == StateDown }
 
-// survivesStops reports whether a cluster is built to work without one of its nodes.
-func survivesStops(m placement.Map) bool { return len(m.Nodes) >= 3 && m.WantedCopies() > 1 }
+// SurvivesStops reports whether a cluster is built to work without one of its nodes.
+func SurvivesStops(m placement.Map) bool { return len(m.Nodes) >= 3 && m.WantedCopies() > 1 }
 
 // isWaitFutile reports whether all nodes that answer are told to stop, or the groups that need a node have no majority even with it.
 func isWaitFutile(node string, m placement.Map, answers []clusterop.NodeStatus) bool {

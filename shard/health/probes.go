@@ -36,7 +36,7 @@ func AwaitedBy(self string, m placement.Map, metaVoters []string) (groups []uint
 // groupsNeeding returns the groups that have no working majority without a node, or no copy in memory. The nodes of that majority must
 // reach each other.
 func groupsNeeding(self string, m placement.Map, answers []clusterop.NodeStatus) (groups []uint64) {
-	if !survivesStops(m) {
+	if !SurvivesStops(m) {
 		return nil
 	}
 	d, held := newDiagnosis(m, answers), append(m.Replicas(self), meta.Group)
