@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
@@ -32,6 +33,8 @@ type conn struct {
 	events  chan event
 	ctx     context.Context // the socket is closed when it ends
 	stop    context.CancelFunc
+
+	isSubscriber atomic.Bool // for other goroutines, which must not wait for mu
 
 	mu      sync.Mutex // also held during a write
 	session session
@@ -94,6 +97,7 @@ func (c *conn) send(build func(*wire.Reply) error) bool {
 	defer c.mu.Unlock()
 	r := wire.Reply{Proto: c.session.proto}
 	err := build(&r)
+	c.isSubscriber.Store(c.session.subscribed.count() > 0)
 	stays := !errors.Is(err, errHangUp)
 	if err != nil && stays {
 		r.Fail(err.Error())

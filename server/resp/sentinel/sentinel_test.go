@@ -73,6 +73,7 @@ func TestReplies(t *testing.T) {
 	view.Replicas = []Instance{{"b", "b:6379", false}, {"c", "c:6379", true}}
 	view.Silence = 70 * time.Millisecond
 	address := start(t, view)
+	_, port, _ := net.SplitHostPort(address)
 	tooMany := "SUBSCRIBE"
 	for i := range maxSubscriptions + 1 {
 		tooMany += fmt.Sprint(" c", i)
@@ -97,6 +98,8 @@ func TestReplies(t *testing.T) {
 		{"AUTH app right\nSENTINEL failover cache", "-NOPERM"},
 		{"SENTINEL failover other", "-ERR No such master"},
 		{"INFO", "redis_mode:sentinel"},
+		{"INFO server", "tcp_port:" + port + " uptime_in_seconds:"},
+		{"HELLO 3\nSUBSCRIBE a\nINFO clients", "# Clients connected_clients:"},
 		{"INFO sentinel", "name=cache,status=ok,address=a:6379"},
 		{"ROLE", "*2 $8 sentinel *1 $5 cache"},
 		{"GET k", "this is a Sentinel"},
@@ -119,13 +122,65 @@ func TestReplies(t *testing.T) {
 
 func TestWithoutAMasterClientsAreSentOn(t *testing.T) {
 	t.Parallel()
-	for _, question := range []string{"masters", "master cache", "replicas cache", "get-master-addr-by-name cache"} {
+	for _, question := range []string{"master cache", "replicas cache", "get-master-addr-by-name cache"} {
 		t.Run(question, func(t *testing.T) {
 			t.Parallel()
 			if got := ask(t, start(t, new(View)), "SENTINEL "+question); got != "" {
 				t.Errorf("got %q, want a closed connection", got)
 			}
 		})
+	}
+}
+
+func TestWithoutAMasterMonitorsLearnThatTheQuorumIsLost(t *testing.T) {
+	t.Parallel()
+	address := start(t, &View{Replicas: []Instance{{"b", "b:6379", false}}})
+	got := ask(t, address, "INFO\nSENTINEL masters\nSENTINEL ckquorum cache\nSENTINEL replicas cache\nSENTINEL master cache\nPING\nSENTINEL get-master-addr-by-name cache")
+	for _, want := range []string{"status=sdown,address=?:0,", "$2 ip $1 ? $4 port $1 0 $5 runid $0  $5 flags $26 s_down,master,", "-NOQUORUM 1 usable", "master-link-status $3 err"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q in it", got, want)
+		}
+	}
+	if !strings.HasSuffix(got, "+PONG ") {
+		t.Errorf("got %q, want a closed connection at the question for the address, and not before", got)
+	}
+}
+
+func TestAReportTellsWhatWasLostAndWhen(t *testing.T) {
+	t.Parallel()
+	begin := time.Now()
+	led := *ledBy("a")
+	led.Epoch = 7
+	unled := View{Replicas: []Instance{{"a", "a:6379", true}, {"b", "b:6379", false}}, Sentinels: led.Sentinels}
+	past := history{}.after(led, begin).after(unled, begin.Add(time.Minute))
+	got := newReport(unled, past, begin.Add(3*time.Minute))
+	if got.Master != (Instance{"a", "a:6379", true}) || got.Epoch != 7 || len(got.Replicas) != 1 {
+		t.Errorf("got %+v, want the last master as down, and not among the replicas", got.View)
+	}
+	if master, other := got.downTime(got.Master), got.downTime(got.Sentinels[0]); master != 2*time.Minute || other != 3*time.Minute || got.Silence != master {
+		t.Errorf("the master is down for %v and silent for %v, and the Sentinel is down for %v; want 2m, 2m and 3m", master, got.Silence, other)
+	}
+}
+
+func TestOnlySubscribersAreDisconnectedWithoutAMaster(t *testing.T) {
+	t.Parallel()
+	address := start(t, new(View))
+	var conns []net.Conn
+	for _, line := range []string{"PING", "SUBSCRIBE +switch-master"} {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		fmt.Fprintln(conn, line)
+		conns = append(conns, conn)
+	}
+	monitor, subscriber := conns[0], conns[1]
+	_, _ = io.ReadAll(subscriber) // until it is closed
+	fmt.Fprintln(monitor, "INFO stats\nQUIT")
+	got, _ := io.ReadAll(monitor)
+	if !strings.Contains(string(got), "total_connections_received:2\r\ntotal_commands_processed:3\r\n") {
+		t.Errorf("the monitor got %q, want the counts", got)
 	}
 }
 

@@ -40,9 +40,13 @@ type Config struct {
 
 // Server accepts connections of clients that look for the master.
 type Server struct {
-	cfg    Config
-	accept stream.Acceptor
-	lastID atomic.Int64 // of a connection
+	cfg     Config
+	accept  stream.Acceptor
+	started time.Time
+
+	lastID   atomic.Int64 // of a connection
+	commands atomic.Int64 // that have run
+	rejected atomic.Int64 // connections
 
 	ctx      context.Context // ends with Shutdown or Close
 	stop     context.CancelFunc
@@ -52,12 +56,13 @@ type Server struct {
 
 // NewServer returns a server. Call Serve to accept connections, and Shutdown or Close in any case.
 func NewServer(cfg Config) *Server {
-	s := &Server{cfg: cfg}
+	s := &Server{cfg: cfg, started: time.Now()}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.accept.Listener, s.accept.Places, s.accept.Logger = cfg.Listener, cfg.Places, cfg.Logger
 	s.accept.Pool = stream.SentinelClients
 	s.accept.New = func(socket net.Conn) stream.Served { return newConn(s, socket) }
 	s.accept.Refuse = func(socket net.Conn) {
+		s.rejected.Add(1)
 		_, _ = socket.Write([]byte("-ERR max number of clients reached\r\n")) // if it fails, the client is gone
 	}
 	s.watcher = &watcher{cfg: &s.cfg, publish: s.publish, disconnect: s.disconnect}
@@ -87,9 +92,18 @@ func (s *Server) publish(e event) {
 	}
 }
 
-// disconnect closes all connections. Subscribers then turn to another Sentinel.
+func (s *Server) subscribers() (all []*conn) {
+	for _, served := range s.accept.Open() {
+		if c := served.(*conn); c.isSubscriber.Load() {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// disconnect makes subscribers turn to another Sentinel. Other clients are sent on when they ask for the master.
 func (s *Server) disconnect() {
-	for _, c := range s.accept.Open() {
+	for _, c := range s.subscribers() {
 		c.Close()
 	}
 }

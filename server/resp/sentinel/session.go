@@ -20,6 +20,7 @@ type session struct {
 	proto      int
 	name       string
 	subscribed subscriptions
+	isMonitor  bool // it has asked MASTERS or CKQUORUM, so it understands a master that is down
 }
 
 // request is a command or a subcommand.
@@ -74,6 +75,7 @@ func (s *session) run(args [][]byte, r *wire.Reply) error {
 	case len(q.args) < cmd.least || len(q.args) > cmd.most:
 		return wire.ErrArity(q.name)
 	default:
+		s.server.commands.Add(1)
 		return cmd.serve(q, r)
 	}
 }

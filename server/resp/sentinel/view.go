@@ -44,9 +44,18 @@ type Instance struct {
 func (v View) hasMaster() bool { return v.Master.Address != "" }
 
 // runID is the same as in INFO of the node's port for Redis.
-func (i Instance) runID() string { return script.SHA(i.Node) }
+func (i Instance) runID() string {
+	if i.Node == "" {
+		return ""
+	}
+	return script.SHA(i.Node)
+}
 
+// hostPort has Redis's words for an address that is not known.
 func (i Instance) hostPort() (host, port string) {
+	if i.Address == "" {
+		return "?", "0"
+	}
 	host, port, _ = net.SplitHostPort(i.Address) // its node has checked it
 	return host, port
 }
@@ -68,21 +77,26 @@ func (s *Server) awaitMaster() View {
 	}
 }
 
+func (s *Server) report(v View) report { return newReport(v, s.watcher.remembered(), time.Now()) }
+
+// reportForMonitor waits for an election, but not during an outage: a monitor asks many questions, and has little time.
+func (s *Server) reportForMonitor() report {
+	lost := s.watcher.remembered().lost
+	if !lost.IsZero() && time.Since(lost) >= electionWait {
+		return s.report(s.cfg.View())
+	}
+	return s.report(s.awaitMaster())
+}
+
 // event is a message on a channel.
 type event struct{ channel, text string }
-
-// election is when this node has first seen a master.
-type election struct {
-	master string
-	seen   time.Time
-}
 
 // watcher turns changes of the view into events.
 type watcher struct {
 	cfg        *Config
 	publish    func(event)
 	disconnect func()
-	elected    atomic.Pointer[election] // any goroutine may read it
+	history    atomic.Pointer[history] // nil before the first view
 
 	last    View // with a master
 	looked  time.Time
@@ -105,12 +119,10 @@ func (w *watcher) run(ctx context.Context) {
 func (w *watcher) note(v View, now time.Time) {
 	passed := min(now.Sub(cmp.Or(w.looked, now)), isolatedAfter/2) // a pause of this process is no isolation
 	w.looked = now
+	w.history.Store(new(w.remembered().after(v, now)))
 	if !v.hasMaster() {
 		w.noteNoMaster(passed)
 		return
-	}
-	if w.last.Master.Node != v.Master.Node {
-		w.elected.Store(&election{v.Master.Node, now})
 	}
 	if old := w.last.Master; w.last.hasMaster() && old != v.Master {
 		w.cfg.Logger.Info("the master has changed", "peer", v.Master.Node, "term", v.Epoch)
@@ -127,16 +139,15 @@ func (w *watcher) note(v View, now time.Time) {
 	w.missing = 0
 }
 
-// timeAsMaster returns for how long this node has known a master in that role.
-func (w *watcher) timeAsMaster(master Instance) time.Duration {
-	last := w.elected.Load()
-	if last == nil || last.master != master.Node { // run is about to notice it
-		return 0
+// remembered may be called from any goroutine.
+func (w *watcher) remembered() history {
+	if h := w.history.Load(); h != nil {
+		return *h
 	}
-	return time.Since(last.seen)
+	return history{}
 }
 
-// noteNoMaster disconnects clients again and again, since those that subscribe meanwhile would hear of no failover either.
+// noteNoMaster disconnects subscribers again and again, since those that subscribe meanwhile would hear of no failover either.
 func (w *watcher) noteNoMaster(passed time.Duration) {
 	w.missing += passed
 	if w.missing < isolatedAfter {
