@@ -33,12 +33,8 @@ func (c *Config) checkRedis() error {
 		return invalid("RedisMode", c.RedisMode, "a node with a Sentinel is standalone: leave one of them out")
 	case c.Sentinel != "" && c.Redis == "" && !c.Witness:
 		return needs("Sentinel", c.Sentinel, "Redis", "the node does not listen for Redis clients")
-	case c.Sentinel == "" && c.SentinelName != "":
-		return needs("SentinelName", c.SentinelName, "Sentinel", "the node is not a Sentinel")
 	case c.Sentinel == "" && c.AdvertiseSentinel != "":
 		return needs("AdvertiseSentinel", c.AdvertiseSentinel, "Sentinel", "the node is not a Sentinel")
-	case c.Sentinel != "" && placement.CheckNodeID(c.SentinelName) != nil:
-		return invalid("SentinelName", c.SentinelName, "it must have 1 to 64 of the characters A-Z, a-z, 0-9, '.', '_' and '-'")
 	case c.RedisCluster == "" && c.AdvertiseRedisCluster != "":
 		return needs("AdvertiseRedisCluster", c.AdvertiseRedisCluster, "RedisCluster", "the node has no cluster port")
 	case len(c.RequirePass) > access.MaxPassword:
@@ -56,6 +52,7 @@ func (c *Config) checkRedis() error {
 		return err
 	}
 	return cmp.Or(
+		c.checkSentinelNames(),
 		c.checkPolicy(), within("Databases", cmp.Or(c.Databases, database.LowCount), database.LowCount, database.Count),
 		c.checkRedisTLS(), c.checkRedisPorts(),
 		checkAdvertised("AdvertiseSentinel", c.AdvertiseSentinel), checkAdvertised("AdvertiseRedisCluster", c.AdvertiseRedisCluster),

@@ -141,6 +141,7 @@ func checkChartValues(t *testing.T) {
 		},
 		"a new install":   {"", []string{`RINGRAFT_SENTINEL_NAME, value: "mymaster"`, "port: 26379"}, nil},
 		"no environment":  {"environment: null", []string{"RINGRAFT_REQUIREPASS"}, nil},
+		"two masters":     {"sentinel: {name: [sessions, 7]}", []string{`RINGRAFT_SENTINEL_NAME, value: "sessions,7"`}, nil},
 		"no Sentinel":     {"sentinel: {enabled: false}", nil, []string{"26379"}},
 		"own --memory":    {"environment: {RINGRAFT_MEMORY: 1GiB}", []string{memory + `"1GiB"`}, nil},
 		"digits":          {"{image: {tag: 20261226}, users: [{name: 7, may: admin}]}", []string{`"ringraft:20261226"`, "name: ringraft\n          image: \"ringraft:20261226\"", `\"name\":\"7\"`}, nil},

@@ -89,7 +89,7 @@ adminSecret: ""
 # Each node answers as a Redis Sentinel on port 26379, and appears as one Redis. Clients in cluster mode need false, or redisCluster.
 sentinel:
   enabled: null # true for a new install; an upgrade keeps what the release has
-  name: mymaster
+  name: mymaster # or a list, such as [sessions, jobs]
 
 # Port 7000, which sends Redis Cluster clients to the leader of each key.
 redisCluster:

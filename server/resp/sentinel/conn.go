@@ -17,8 +17,9 @@ import (
 
 const (
 	maxRequest = 32 << 10 // bytes that are read for one command
-	maxEvents  = 64       // that wait for one client; with more, it is disconnected
-	connCost   = 32 << 10 // bytes of memory, without the command
+	maxEvents  = 64       // that wait for one client, for each name of the master; with more, it is disconnected
+	connCost   = 32 << 10 // bytes of memory, without the command and the events
+	eventCost  = 32       // bytes of a place in the queue of events
 	// ioTimeout bounds the time from the first to the last byte of a command, and a write.
 	ioTimeout = 10 * time.Second
 )
@@ -41,10 +42,10 @@ type conn struct {
 }
 
 func newConn(s *Server, socket net.Conn) *conn {
-	c := &conn{socket: socket, events: make(chan event, maxEvents), session: session{server: s, socket: socket, user: s.cfg.Users.Visitor(access.Origin{}), id: s.lastID.Add(1), proto: 2}}
+	c := &conn{socket: socket, events: make(chan event, maxEvents*len(s.cfg.Names)), session: session{server: s, socket: socket, user: s.cfg.Users.Visitor(access.Origin{}), id: s.lastID.Add(1), proto: 2}}
 	c.ctx, c.stop = context.WithCancel(s.ctx)
 	c.account = s.cfg.Memory.Open(func(string) { c.Close() })
-	c.account.Add(connCost)
+	c.account.Add(connCost + eventCost*int64(cap(c.events)))
 	return c
 }
 

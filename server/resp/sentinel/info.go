@@ -72,9 +72,12 @@ func (s *Server) sentinelInfo() []string {
 		status = "sdown"
 	}
 	address := net.JoinHostPort(v.Master.hostPort())
-	return []string{
-		field("sentinel_masters", 1),
+	lines := []string{
+		field("sentinel_masters", len(s.cfg.Names)),
 		field("sentinel_tilt", 0), // there is no such mode
-		fmt.Sprintf("master0:name=%s,status=%s,address=%s,slaves=%d,sentinels=%d", s.cfg.Name, status, address, len(v.Replicas), len(v.Sentinels)+1),
 	}
+	for i, name := range s.cfg.Names {
+		lines = append(lines, fmt.Sprintf("master%d:name=%s,status=%s,address=%s,slaves=%d,sentinels=%d", i, name, status, address, len(v.Replicas), len(v.Sentinels)+1))
+	}
+	return lines
 }

@@ -3,6 +3,7 @@ package sentinel
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -21,13 +22,13 @@ func (s *Server) sentinel(client *session, q request, r *wire.Reply) error {
 		r.Text(Instance{Node: s.cfg.Node}.runID())
 		return nil
 	case "get-master-addr-by-name", "get-primary-addr-by-name":
-		if len(q.args) == 1 && q.args[0] != s.cfg.Name {
+		if len(q.args) == 1 && !slices.Contains(s.cfg.Names, q.args[0]) {
 			r.NullArray()
 			return nil
 		}
 		return s.byName(q, r, s.withMaster(address))
 	case "master", "primary":
-		return s.byName(q, r, client.withReport(s.master))
+		return s.byName(q, r, client.withReport(func(v report, r *wire.Reply) { s.master(q.args[0], v, r) }))
 	case "sentinels":
 		return s.byName(q, r, s.sentinels)
 	case "replicas", "slaves":
@@ -41,12 +42,12 @@ func (s *Server) sentinel(client *session, q request, r *wire.Reply) error {
 	return wire.Error("ERR unknown subcommand '" + q.name + "'. There are GET-MASTER-ADDR-BY-NAME, MASTER, MASTERS, SENTINELS, REPLICAS, CKQUORUM, FAILOVER and MYID.")
 }
 
-// byName serves a subcommand whose argument is the name of the master.
+// byName serves a subcommand whose argument is a name of the master.
 func (s *Server) byName(q request, r *wire.Reply, serve func(*wire.Reply) error) error {
 	switch {
 	case len(q.args) != 1:
 		return wire.ErrArity("sentinel|" + q.name)
-	case q.args[0] != s.cfg.Name:
+	case !slices.Contains(s.cfg.Names, q.args[0]):
 		return wire.Error("ERR No such master with that name")
 	}
 	return serve(r)
@@ -83,13 +84,15 @@ func address(v report, r *wire.Reply) {
 
 // masters also answers without a master. redis-py finds the master by it, and asks the next Sentinel if that is marked as down.
 func (s *Server) masters(v report, r *wire.Reply) {
-	r.Array(1)
-	s.master(v, r)
+	r.Array(len(s.cfg.Names))
+	for _, name := range s.cfg.Names {
+		s.master(name, v, r)
+	}
 }
 
 // master has the order of Redis. It omits the fields about a Sentinel's commands to the master, since a node only gets heartbeats.
-func (s *Server) master(v report, r *wire.Reply) {
-	v.describe(r, s.cfg.Name, "master", v.Master,
+func (s *Server) master(name string, v report, r *wire.Reply) {
+	v.describe(r, name, "master", v.Master,
 		"last-ok-ping-reply", milliseconds(v.Silence),
 		"last-ping-reply", milliseconds(v.Silence),
 		"down-after-milliseconds", milliseconds(s.cfg.DownAfter),
@@ -167,7 +170,7 @@ func (s *Server) checkQuorum(r *wire.Reply) error {
 func (s *Server) role(_ request, r *wire.Reply) error {
 	r.Array(2)
 	r.Text("sentinel")
-	r.Array(1)
-	r.Text(s.cfg.Name)
+	r.Array(len(s.cfg.Names))
+	r.Texts(s.cfg.Names...)
 	return nil
 }

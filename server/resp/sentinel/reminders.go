@@ -33,7 +33,10 @@ func (c *conn) remind() {
 	if !wanted {
 		return
 	}
-	if e, found := cfg.View().reminder(cfg.Name); found {
-		c.sendEvent(e)
+	v := cfg.View()
+	for _, name := range cfg.Names {
+		if e, found := v.reminder(name); found {
+			c.sendEvent(e)
+		}
 	}
 }

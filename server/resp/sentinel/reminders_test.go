@@ -22,7 +22,7 @@ func TestOnlyLettuceIsRemindedToLookAgain(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			view := ledBy("a")
 			view.Replicas = []Instance{{"c", "c:6379", true}, {"b", "b:6379", false}}
-			s := &Server{ctx: t.Context(), cfg: Config{Name: "cache", View: func() View { return *view }, Users: access.NewDirectory(), Memory: budget.New(1 << 20)}}
+			s := &Server{ctx: t.Context(), cfg: Config{Names: []string{"jobs", "cache"}, View: func() View { return *view }, Users: access.NewDirectory(), Memory: budget.New(1 << 20)}}
 			client, socket := net.Pipe()
 			defer client.Close()
 			c := newConn(s, socket)

@@ -36,7 +36,7 @@ func start(t *testing.T, view *View) (address string) {
 	places := stream.NewPlaces(200, log)
 	places.Reserve(100)
 	s := NewServer(Config{
-		Listener: l, Name: "cache", Node: "b", View: func() View { return *view },
+		Listener: l, Names: []string{"cache", "jobs"}, Node: "b", View: func() View { return *view },
 		Offsets:  func(context.Context, []string) map[string]uint64 { return nil },
 		FailOver: func(context.Context) *op.Error { return op.Invalid("", "there is no replica") },
 		Users:    users, Places: places, Memory: budget.New(64 << 20), Logger: log, DownAfter: 2 * time.Second,
@@ -81,7 +81,13 @@ func TestReplies(t *testing.T) {
 	for _, c := range []struct{ lines, want string }{
 		{"SENTINEL get-master-addr-by-name cache", "*2 $1 a $4 6379 "},
 		{"SENTINEL GET-PRIMARY-ADDR-BY-NAME other", "*-1 "},
-		{"SENTINEL masters", "*1 *34 $4 name $5 cache $2 ip $1 a $4 port $4 6379 "},
+		{"SENTINEL masters", "*2 *34 $4 name $5 cache $2 ip $1 a $4 port $4 6379 "},
+		{"SENTINEL masters", "*34 $4 name $4 jobs $2 ip $1 a $4 port $4 6379 "},
+		{"SENTINEL master jobs", "*34 $4 name $4 jobs "},
+		{"SENTINEL get-master-addr-by-name jobs", "*2 $1 a $4 6379 "},
+		{"SENTINEL failover jobs", "-NOAUTH"},
+		{"INFO sentinel", "sentinel_masters:2 "},
+		{"INFO sentinel", "master1:name=jobs,status=ok,address=a:6379"},
 		{"HELLO 3\nSENTINEL master cache", "$4 mode $8 sentinel $7 modules *0 %17 $4 name"},
 		{"SENTINEL sentinels cache", "s_down,sentinel"},
 		{"SENTINEL slaves cache", "*2 *22 $4 name $6 b:6379 $2 ip $1 b $4 port $4 6379 "},
@@ -101,7 +107,7 @@ func TestReplies(t *testing.T) {
 		{"INFO server", "tcp_port:" + port + " uptime_in_seconds:"},
 		{"HELLO 3\nSUBSCRIBE a\nINFO clients", "# Clients connected_clients:"},
 		{"INFO sentinel", "name=cache,status=ok,address=a:6379"},
-		{"ROLE", "*2 $8 sentinel *1 $5 cache"},
+		{"ROLE", "*2 $8 sentinel *2 $5 cache $4 jobs"},
 		{"GET k", "this is a Sentinel"},
 		{"AUTH app right", "+OK +OK"},
 		{"AUTH right", "-WRONGPASS"},
@@ -197,7 +203,7 @@ func TestChangesAreAnnouncedOnce(t *testing.T) {
 	t.Parallel()
 	var got string
 	w := watcher{
-		cfg:        &Config{Name: "cache", Logger: slog.New(slog.DiscardHandler)},
+		cfg:        &Config{Names: []string{"cache"}, Logger: slog.New(slog.DiscardHandler)},
 		publish:    func(e event) { got += e.channel + " " + e.text + ";" },
 		disconnect: func() { got += "disconnect;" },
 	}
@@ -224,6 +230,24 @@ func TestChangesAreAnnouncedOnce(t *testing.T) {
 		if w.note(*step.view, now); got != step.want {
 			t.Errorf("step %d: got %q, want %q", i, got, step.want)
 		}
+	}
+}
+
+func TestEachNameHasItsOwnEvents(t *testing.T) {
+	t.Parallel()
+	var got string
+	w := watcher{
+		cfg:     &Config{Names: []string{"cache", "jobs"}, Logger: slog.New(slog.DiscardHandler)},
+		publish: func(e event) { got += e.channel + " " + e.text + ";" },
+	}
+	next := ledBy("b")
+	next.Replicas = []Instance{{"a", "a:6379", false}}
+	w.note(*ledBy("a"), time.Now())
+	w.note(*next, time.Now())
+	want := "+sdown master cache a 6379;+switch-master cache a 6379 b 6379;+sdown master jobs a 6379;+switch-master jobs a 6379 b 6379;" +
+		"+slave slave a:6379 a 6379 @ cache b 6379;+slave slave a:6379 a 6379 @ jobs b 6379;"
+	if got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 // Config configures a [Server]. All fields are required.
 type Config struct {
 	Listener net.Listener // the server closes it
-	Name     string       // of the master, as clients ask for it
+	Names    []string     // of the master, as clients ask for it; at least one
 	Node     string       // the id of this node
 	View     func() View  // must not block
 	// Offsets returns replication offsets by node. It may wait a moment.

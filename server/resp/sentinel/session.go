@@ -71,7 +71,7 @@ func (s *session) run(args [][]byte, r *wire.Reply) error {
 	q := newRequest(words)
 	switch cmd := s.command(q.name); {
 	case cmd.serve == nil:
-		return wire.Error("ERR unknown command '" + q.name + "': this is a Sentinel; SENTINEL GET-MASTER-ADDR-BY-NAME " + s.server.cfg.Name + " returns the address for data")
+		return wire.Error("ERR unknown command '" + q.name + "': this is a Sentinel; SENTINEL GET-MASTER-ADDR-BY-NAME " + s.server.cfg.Names[0] + " returns the address for data")
 	case len(q.args) < cmd.least || len(q.args) > cmd.most:
 		return wire.ErrArity(q.name)
 	default:

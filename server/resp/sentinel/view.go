@@ -126,8 +126,10 @@ func (w *watcher) note(v View, now time.Time) {
 	}
 	if old := w.last.Master; w.last.hasMaster() && old != v.Master {
 		w.cfg.Logger.Info("the master has changed", "peer", v.Master.Node, "term", v.Epoch)
-		w.publish(event{"+sdown", "master " + w.cfg.Name + " " + old.inEvent()}) // node-redis does not listen for the next one
-		w.publish(event{"+switch-master", w.cfg.Name + " " + old.inEvent() + " " + v.Master.inEvent()})
+		for _, name := range w.cfg.Names {
+			w.publish(event{"+sdown", "master " + name + " " + old.inEvent()}) // node-redis does not listen for the next one
+			w.publish(event{"+switch-master", name + " " + old.inEvent() + " " + v.Master.inEvent()})
+		}
 	}
 	for _, other := range v.Sentinels {
 		if !other.Down && !slices.Contains(w.last.Sentinels, other) {
@@ -177,7 +179,9 @@ func (w *watcher) noteReplicas(v View) {
 }
 
 func (w *watcher) announce(channel, title string, i Instance, v View) {
-	w.publish(v.eventAbout(w.cfg.Name, channel, title, i))
+	for _, name := range w.cfg.Names {
+		w.publish(v.eventAbout(name, channel, title, i))
+	}
 }
 
 // eventAbout returns an event about an instance other than the master. title is its kind and its name.

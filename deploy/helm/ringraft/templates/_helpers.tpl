@@ -193,7 +193,7 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{ mul (div (add (max .Values.nodes 1) 15) 16) 16 }}
 {{- end }}
 
-{{- /* The name of the master if the nodes are Sentinels, or nothing. An upgrade must not change the mode that clients see. */}}
+{{- /* The names of the master, with commas, if the nodes are Sentinels, or nothing. An upgrade must not change the mode that clients see. */}}
 {{- define "sentinel" -}}
 {{- $values := .Values.sentinel | default dict }}
 {{- $enabled := $values.enabled }}
@@ -203,7 +203,10 @@ needed: "{{ if $.Values.maxBytes }}{{ div (mul (add (div (mul $groups $group 5) 
 {{- if eq .name "sentinel" }}{{ $enabled = true }}{{ end }}
 {{- end }}
 {{- end }}
-{{- if $enabled }}{{ include "text" ($values.name | default "mymaster") }}{{ end }}
+{{- $given := $values.name | default "mymaster" }}
+{{- $names := list }}
+{{- range ternary $given (list $given) (kindIs "slice" $given) }}{{ $names = append $names (include "text" .) }}{{ end }}
+{{- if $enabled }}{{ join "," $names }}{{ end }}
 {{- end }}
 
 {{- /* The number of ports for Redis Cluster clients. Empty if the nodes have none. */}}
