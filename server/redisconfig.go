@@ -52,7 +52,7 @@ func (c *Config) checkRedis() error {
 		return err
 	}
 	return cmp.Or(
-		c.checkSentinelNames(),
+		c.checkSentinelNames(), c.resolveHooks(),
 		c.checkPolicy(), within("Databases", cmp.Or(c.Databases, database.LowCount), database.LowCount, database.Count),
 		c.checkRedisTLS(), c.checkRedisPorts(),
 		checkAdvertised("AdvertiseSentinel", c.AdvertiseSentinel), checkAdvertised("AdvertiseRedisCluster", c.AdvertiseRedisCluster),

@@ -29,6 +29,8 @@ type settingsDocument struct {
 	Archive *archiveFlags `json:"archive,omitempty"`
 	// ClusterPorts is nil unless the node has had a range of ports for Redis Cluster clients.
 	ClusterPorts portrange.Table `json:"cluster_ports,omitempty"`
+	// Master is the address of the last master that the hooks have heard of.
+	Master string `json:"master,omitempty"`
 }
 
 // loadSettings treats a damaged file as a missing one, which changes no setting of the cluster.
@@ -54,6 +56,10 @@ func (s *savedSettings) last() settingsDocument {
 
 func (s *savedSettings) saveClusterPorts(table portrange.Table) error {
 	return s.update(func(d *settingsDocument) { d.ClusterPorts = table })
+}
+
+func (s *savedSettings) saveMaster(address string) error {
+	return s.update(func(d *settingsDocument) { d.Master = address })
 }
 
 // noteDirectives forgets what CONFIG SET has given the settings whose directives were edited since the last start.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/placement"
+	"github.com/ringraft/ringraft/server/internal/masterhook"
 )
 
 // maxSentinelNames bounds the events of a failover, since each name has its own.
@@ -34,6 +35,31 @@ func (c *Config) checkSentinelNames() error {
 		if slices.Contains(names[:i], name) {
 			return invalid("SentinelName", c.SentinelName, "it has %s twice", name)
 		}
+	}
+	return nil
+}
+
+// resolveHooks checks SentinelScript and SentinelWebhook, and fills hooks.
+func (c *Config) resolveHooks() error {
+	c.hooks = nil
+	for _, hook := range []struct {
+		field, value, shown string
+		open                func(string) (masterhook.Target, error)
+	}{
+		{"SentinelScript", c.SentinelScript, c.SentinelScript, masterhook.NewScript},
+		{"SentinelWebhook", c.SentinelWebhook, "(not shown)", masterhook.NewWebhook},
+	} {
+		if hook.value == "" {
+			continue
+		}
+		if c.Sentinel == "" {
+			return needs(hook.field, hook.shown, "Sentinel", "the node is not a Sentinel")
+		}
+		target, err := hook.open(hook.value)
+		if err != nil {
+			return invalid(hook.field, hook.shown, "%v", err)
+		}
+		c.hooks = append(c.hooks, target)
 	}
 	return nil
 }

@@ -72,9 +72,15 @@ func (s *Server) sentinelInfo() []string {
 		status = "sdown"
 	}
 	address := net.JoinHostPort(v.Master.hostPort())
+	var running, unfinished int
+	if s.cfg.Hooks != nil {
+		running, unfinished = s.cfg.Hooks.Pending()
+	}
 	lines := []string{
 		field("sentinel_masters", len(s.cfg.Names)),
 		field("sentinel_tilt", 0), // there is no such mode
+		field("sentinel_running_scripts", running),
+		field("sentinel_scripts_queue_length", unfinished),
 	}
 	for i, name := range s.cfg.Names {
 		lines = append(lines, fmt.Sprintf("master%d:name=%s,status=%s,address=%s,slaves=%d,sentinels=%d", i, name, status, address, len(v.Replicas), len(v.Sentinels)+1))

@@ -19,7 +19,15 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 )
 
-// Config configures a [Server]. All fields are required.
+// Hooks tell other programs about the master. Package masterhook documents the methods.
+type Hooks interface {
+	NoteMaster(node, address string, epoch uint64)
+	Pending() (running, unfinished int)
+	Shutdown(ctx context.Context)
+	Close()
+}
+
+// Config configures a [Server]. All fields but Hooks are required.
 type Config struct {
 	Listener net.Listener // the server closes it
 	Names    []string     // of the master, as clients ask for it; at least one
@@ -31,6 +39,7 @@ type Config struct {
 	FailOver func(ctx context.Context) *op.Error
 	// DownAfter is the configured silence after which a master is replaced. Clients only read it.
 	DownAfter time.Duration
+	Hooks     Hooks // the server closes them
 
 	Users  *access.Directory
 	Places *stream.Places // of all clients of the node
@@ -73,16 +82,31 @@ func NewServer(cfg Config) *Server {
 // Serve accepts connections. It returns nil after Shutdown or Close, or the error of the listener.
 func (s *Server) Serve() error { return s.accept.Serve() }
 
-// Shutdown closes the connections, and waits for them until ctx ends. Clients ask another Sentinel then.
+// Shutdown closes the connections, and waits for them until ctx ends. Clients ask another Sentinel then. A master that
+// stops has just handed over, so the hooks still hear of its successor.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop()
-	return errors.Join(s.accept.Shutdown(ctx), s.Close())
+	err := s.accept.Shutdown(ctx)
+	if s.cfg.Hooks != nil {
+		s.cfg.tellHooks(s.awaitMasterUntil(ctx))
+		s.cfg.Hooks.Shutdown(ctx)
+	}
+	return errors.Join(err, s.Close())
+}
+
+func (c *Config) tellHooks(v View) {
+	if c.Hooks != nil && v.hasMaster() {
+		c.Hooks.NoteMaster(v.Master.Node, v.Master.Address, v.Epoch)
+	}
 }
 
 // Close closes the listener and all connections, and waits for all goroutines. It may be called again.
 func (s *Server) Close() error {
 	s.stop()
 	s.watching.Wait()
+	if s.cfg.Hooks != nil {
+		s.cfg.Hooks.Close()
+	}
 	return s.accept.Close()
 }
 

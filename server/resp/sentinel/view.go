@@ -67,8 +67,10 @@ func (i Instance) inEvent() string {
 }
 
 // awaitMaster returns the first view with a master, or one without after electionWait.
-func (s *Server) awaitMaster() View {
-	ctx, cancel := context.WithTimeout(s.ctx, electionWait)
+func (s *Server) awaitMaster() View { return s.awaitMasterUntil(s.ctx) }
+
+func (s *Server) awaitMasterUntil(ctx context.Context) View {
+	ctx, cancel := context.WithTimeout(ctx, electionWait)
 	defer cancel()
 	for {
 		if v := s.cfg.View(); v.hasMaster() || !tasks.Pause(ctx, electionPoll) {
@@ -137,6 +139,7 @@ func (w *watcher) note(v View, now time.Time) {
 		}
 	}
 	w.noteReplicas(v)
+	w.cfg.tellHooks(v)
 	w.last = v
 	w.missing = 0
 }

@@ -75,9 +75,9 @@ func splitFlag(arg string) (flag, secret string) {
 	return "", userInfo(value)
 }
 
-// takesPassword knows --requirepass, and the directives of Redis.
+// takesPassword knows --requirepass, the directives of Redis, and webhooks, whose path is often their only secret.
 func takesPassword(flag string) bool {
-	return strings.HasSuffix(flag, "pass") || flag == "masterauth" || flag == "primaryauth"
+	return strings.HasSuffix(flag, "pass") || strings.HasSuffix(flag, "webhook") || flag == "masterauth" || flag == "primaryauth"
 }
 
 // hasPasswordRule reports whether ACL rules have a password or its hash.

@@ -10,6 +10,7 @@ func TestOnlyPasswordsAreHidden(t *testing.T) {
 	for line, want := range map[string]string{
 		"server|--requirepass|secret|--id|n1":                     "server|--requirepass|xxxxxx|--id|n1",
 		"server|-requirepass=secret|--requirepass-file|/run/file": "server|-requirepass=xxxxxx|--requirepass-file|/run/file",
+		"server|--sentinel-webhook|https://h/secret|--id|n1":      "server|--sentinel-webhook|xxxxxxxxxxxxxxxx|--id|n1",
 		"server|--requirepass|--secret|--id|n1":                   "server|--requirepass|xxxxxxxx|--id|n1",
 		"redis-server|--RequirePass secret|--port|6380":           "redis-server|--RequirePass xxxxxx|--port|6380",
 		"redis-server|--user|app|on|>secret|~*|--masterauth|abc":  "redis-server|--user|app|on|xxxxxxx|~*|--masterauth|xxx",
