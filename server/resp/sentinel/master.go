@@ -120,11 +120,12 @@ func (s *Server) offsetsOf(instances []Instance) map[string]uint64 {
 
 func (s *Server) replicas(v report, r *wire.Reply) {
 	offsets := s.offsetsOf(v.Replicas)
+	behind := s.cfg.Behind(s.ctx)
 	host, port := v.Master.hostPort()
 	r.Array(len(v.Replicas))
 	for _, replica := range v.Replicas {
 		link := "ok"
-		if replica.Down || v.Master.Down {
+		if replica.Down || v.Master.Down || behind[replica.Node] {
 			link = "err"
 		}
 		v.describe(r, replica.Address, "slave", replica, "role-reported", "slave", "master-link-status", link,

@@ -38,6 +38,7 @@ func start(t *testing.T, view *View) (address string) {
 	s := NewServer(Config{
 		Listener: l, Names: []string{"cache", "jobs"}, Node: "b", View: func() View { return *view },
 		Offsets:  func(context.Context, []string) map[string]uint64 { return nil },
+		Behind:   func(context.Context) map[string]bool { return map[string]bool{"late": true} },
 		FailOver: func(context.Context) *op.Error { return op.Invalid("", "there is no replica") },
 		Users:    users, Places: places, Memory: budget.New(64 << 20), Logger: log, DownAfter: 2 * time.Second,
 	})
@@ -149,6 +150,17 @@ func TestWithoutAMasterMonitorsLearnThatTheQuorumIsLost(t *testing.T) {
 	}
 	if !strings.HasSuffix(got, "+PONG ") {
 		t.Errorf("got %q, want a closed connection at the question for the address, and not before", got)
+	}
+}
+
+func TestAReplicaThatCatchesUpHasNoLink(t *testing.T) {
+	t.Parallel()
+	for node, want := range map[string]string{"b": "$2 ok", "late": "$3 err"} {
+		view := ledBy("a")
+		view.Replicas = []Instance{{node, "b:6379", false}}
+		if got := ask(t, start(t, view), "SENTINEL replicas cache"); !strings.Contains(got, "master-link-status "+want) {
+			t.Errorf("%s: got %q, want the status %q", node, got, want)
+		}
 	}
 }
 

@@ -35,6 +35,8 @@ type Config struct {
 	View     func() View  // must not block
 	// Offsets returns replication offsets by node. It may wait a moment.
 	Offsets func(ctx context.Context, nodes []string) map[string]uint64
+	// Behind returns the nodes that are still catching up. It may wait a moment.
+	Behind func(ctx context.Context) map[string]bool
 	// FailOver is shard.Master.FailOver.
 	FailOver func(ctx context.Context) *op.Error
 	// DownAfter is the configured silence after which a master is replaced. Clients only read it.
