@@ -14,7 +14,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringraft/ringraft/integration/testkit/bubble"
-	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -38,7 +37,10 @@ func (r *recorder) Call(ctx context.Context, c Change) error {
 	r.mu.Lock()
 	r.calls = append(r.calls, c)
 	r.mu.Unlock()
-	tasks.Pause(ctx, r.takes)
+	select {
+	case <-ctx.Done():
+	case <-time.After(r.takes):
+	}
 	return r.err
 }
 

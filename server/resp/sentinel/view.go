@@ -84,7 +84,7 @@ func (s *Server) report(v View) report { return newReport(v, s.watcher.remembere
 // reportForMonitor waits for an election, but not during an outage: a monitor asks many questions, and has little time.
 func (s *Server) reportForMonitor() report {
 	lost := s.watcher.remembered().lost
-	if !lost.IsZero() && time.Since(lost) >= electionWait {
+	if !lost.IsZero() && time.Since(lost) >= isolatedAfter {
 		return s.report(s.cfg.View())
 	}
 	return s.report(s.awaitMaster())
