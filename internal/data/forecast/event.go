@@ -13,7 +13,7 @@ type Kind uint8
 // The kinds.
 const (
 	Read    Kind = iota // counts as a hit or miss, and is a use
-	Peek                // counts as a hit or miss, and is no use
+	Peek                // counts as a hit or miss, and is no use; only nodes of release 1.5 send it
 	Use                 // only a use, such as a read in a script
 	Write               // sets the deadline too
 	Update              // a write that keeps the deadline

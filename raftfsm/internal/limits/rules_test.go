@@ -194,9 +194,12 @@ func TestOnlyReadsOfValuesAreHitsAndMisses(t *testing.T) {
 	f := Limited(1 << 20)
 	Do(t, f, 1, PushKilos("list", 10))
 	for _, key := range [][]byte{[]byte("list"), []byte("absent")} {
-		Read(f, op.Elements{Key: key, Name: []byte("lindex"), Args: [][]byte{[]byte("5")}}, 0, nil)
-		Read(f, op.Stat{Key: key}, 0, nil)
-		f.Reads().View(key, 0, nil, func(v op.GroupView) { v.Lookup(key) })
+		element := op.Elements{Key: key, Name: []byte("lindex"), Args: [][]byte{[]byte("5")}}
+		hint := func([]byte) {}
+		Read(f, element, 0, hint)
+		Read(f, element, 0, nil) // no use, like a read of the dashboard
+		Read(f, op.Stat{Key: key}, 0, hint)
+		f.Reads().View(key, 0, hint, func(v op.GroupView) { v.Lookup(key) })
 	}
 	if got := f.Usage().Rules().Rules[0]; got.Hits != 1 || got.Misses != 1 {
 		t.Errorf("%d hits and %d misses, want 1 of each", got.Hits, got.Misses)

@@ -42,7 +42,7 @@ func TestSamplerSeesEachAccessAndChangesNoDigest(t *testing.T) {
 			t.Errorf("%+v has another hash than its key", e)
 		}
 	}
-	want := []forecast.Kind{forecast.Delete, forecast.Write, forecast.Update, forecast.Read, forecast.Peek, forecast.Use, forecast.Expire, forecast.Write}
+	want := []forecast.Kind{forecast.Delete, forecast.Write, forecast.Update, forecast.Read, forecast.Use, forecast.Expire, forecast.Write}
 	if !slices.Equal(got, want) {
 		t.Errorf("kinds %v, want %v", got, want)
 	}

@@ -31,7 +31,7 @@ type View struct {
 	records *records.Table // that of source
 	now     int64
 	hint    func(key []byte) // nil: its reads are no use
-	// counted says that lookups are hits and misses. Those for writes, and those that read no value, are not.
+	// counted says that lookups are hits and misses. Those for writes, those that read no value, and those that are no use, are not.
 	counted bool
 	hits    hitCounts
 	reader  op.Reserver // may be nil
@@ -54,14 +54,14 @@ type Reading struct {
 	Reader op.Reserver
 }
 
-// Open begins a read. counted says that its lookups are hits and misses.
+// Open begins a read. counted says that its lookups are hits and misses, if they are uses.
 func (v *View) Open(s *Source, r Reading, counted bool) {
 	v.source = s
 	v.records = s.records
 	v.now = max(s.records.Now(), r.Clock)
 	v.hint = r.Hint
 	v.reader = r.Reader
-	v.counted = counted
+	v.counted = counted && r.Hint != nil
 	v.decoding.begin()
 }
 
@@ -165,14 +165,11 @@ func (v *View) found(search *lru.Search, key []byte) (op.Record, bool) {
 
 // sampleRead reports a lookup of a key that the sampler wants.
 func (v *View) sampleRead(hash uint64, key []byte, it *lru.Item, found bool) {
-	uses := v.hint != nil
-	if op.KindOf(key) != op.ValueKind || !uses && !v.counted {
+	if op.KindOf(key) != op.ValueKind || v.hint == nil {
 		return
 	}
 	e := forecast.Event{Kind: forecast.Read, Hash: hash, Time: v.now, Found: found}
-	if !uses {
-		e.Kind = forecast.Peek
-	} else if !v.counted {
+	if !v.counted {
 		e.Kind = forecast.Use
 	}
 	v.records.Sampling().Add(e, key, it)
