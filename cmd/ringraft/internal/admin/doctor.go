@@ -19,6 +19,7 @@ import (
 	"github.com/ringraft/ringraft/placement"
 	"github.com/ringraft/ringraft/placement/census"
 	"github.com/ringraft/ringraft/server"
+	"github.com/ringraft/ringraft/server/memorystatus"
 	"github.com/ringraft/ringraft/server/transfer"
 )
 
@@ -125,7 +126,7 @@ func (r *report) text() string {
 		text = "- " + strings.Join(r.Findings, "\n- ")
 	}
 	if r.Forecast != nil {
-		text += "\n" + forecastSummary(*r.Forecast)
+		text += "\n" + memorystatus.ForecastSummary(*r.Forecast)
 	}
 	if r.Traffic.sharded && r.Traffic.Forwarded+r.Traffic.Spanning > 0 {
 		text += "\n" + r.Traffic.String()
