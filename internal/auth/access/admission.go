@@ -74,15 +74,24 @@ func (d *Directory) AdmitRedis(u *User, origin func() Origin) *User {
 
 // LogIn is LoginFrom for a client. The error is ErrProtected if the login would let another machine in without a password.
 func (d *Directory) LogIn(ctx context.Context, from Origin, name, secret string) (*User, error) {
-	isBarred := func() bool { return d.Visitor(from).Barred() && (name == defaultUser || d.anybody.MayAll()) }
-	if isBarred() {
-		return nil, ErrProtected
+	proof, err := d.Prove(ctx, from, name, secret)
+	return proof.user, err
+}
+
+// Prove is LogIn for a client that uses its login again, without the password.
+func (d *Directory) Prove(ctx context.Context, from Origin, name, secret string) (Proof, error) {
+	if d.barsLogin(from, name) {
+		return Proof{}, ErrProtected
 	}
-	u, err := d.LoginFrom(ctx, from.Address, name, secret)
-	if isBarred() { // the login may have waited for newer users
-		return nil, ErrProtected
+	proof, err := d.prove(ctx, from.Address, name, secret)
+	if d.barsLogin(from, name) { // the login may have waited for newer users
+		return Proof{}, ErrProtected
 	}
-	return u, err
+	return proof, err
+}
+
+func (d *Directory) barsLogin(from Origin, name string) bool {
+	return d.Visitor(from).Barred() && (name == defaultUser || d.anybody.MayAll())
 }
 
 // AdmitsNode reports whether a node may join, and so get all data. In a cluster with a password it needs a certificate, or the password of

@@ -18,22 +18,27 @@ var (
 // LoginFrom returns the user with a name and a secret. It waits if there were many guesses at that user from the host of address, the
 // client's HOST:PORT. The error is ErrLogin or ErrBusy.
 func (d *Directory) LoginFrom(ctx context.Context, address, name, secret string) (*User, error) {
+	proof, err := d.prove(ctx, address, name, secret)
+	return proof.user, err
+}
+
+func (d *Directory) prove(ctx context.Context, address, name, secret string) (Proof, error) {
 	inTime := d.awaitCurrent(ctx)
 	if !inTime {
-		return nil, ErrBusy
+		return Proof{}, ErrBusy
 	}
 	matched, err := d.match(ctx, address, name, secret)
 	if err != nil {
-		return nil, err
+		return Proof{}, err
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	account, _ := d.findLocked(name) // it may have changed meanwhile
 	if account.Off || !account.takes(Secret(matched)) {
-		return nil, ErrLogin
+		return Proof{}, ErrLogin
 	}
 	d.stale.noteLogin(name, Secret(matched))
-	return d.userLocked(name), nil
+	return Proof{d.userLocked(name), Secret(matched)}, nil
 }
 
 // match returns the zero Secret for a user who needs none.
