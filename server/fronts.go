@@ -65,8 +65,7 @@ func (n *Node) openFronts() error {
 			return api, err
 		}},
 		{"Admin", func(l net.Listener) (front, error) {
-			dashboard := web.New(web.Config{Cluster: n.caller, State: n.dashboard, History: func(after int64) any { return n.load.After(after) }})
-			return admin.NewServer(admin.Config{Listener: l, Dashboard: dashboard, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.Shutdown().MayStop, AwaitTurn: n.shard.Shutdown().AwaitTurn, Metrics: n.metrics(), Logger: n.log, Users: n.shard.Users(), Hosts: n.cfg.knownHosts(), Requests: n.requests, HotKeys: n.hotKeys}), nil
+			return admin.NewServer(admin.Config{Listener: l, Dashboard: n.newDashboard(), PublicPaths: web.PublicPaths(), Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.Shutdown().MayStop, AwaitTurn: n.shard.Shutdown().AwaitTurn, Metrics: n.metrics(), Logger: n.log, Users: n.shard.Users(), Hosts: n.cfg.knownHosts(), Requests: n.requests, HotKeys: n.hotKeys}), nil
 		}},
 	} {
 		l := n.listeners[f.field]

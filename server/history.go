@@ -32,10 +32,12 @@ func (n *Node) sampleLoad() {
 	ctx, cancel := context.WithTimeout(n.ctx, loadhistory.Step)
 	defer cancel()
 	asked := n.shard.Front().WallTime() // nodes answer at once, but one that is down delays the result
+	begun := time.Now()
 	var nodes []clusterop.NodeStatus
 	if err := n.ask(ctx, clusterop.Status{All: true}, &nodes); err != nil {
 		return // the next sample covers this step too
 	}
+	n.noteEvents(begun, nodes)
 	n.load.Record(asked, n.shard.Map().Capacity(), nodes)
 }
 

@@ -236,8 +236,8 @@ func (g *guarded) tryAdmin() (table string) {
 	for _, request := range []string{
 		"GET /healthz", "GET /readyz", "GET /metrics", "GET /debug/pprof/", "GET /debug/pprof/heap", "GET /debug/pprof/cmdline", "GET /debug/pprof/profile?seconds=0", "GET /debug/pprof/symbol", "GET /debug/pprof/trace?seconds=0",
 		"GET /", "GET /live", "GET /keys?prefix=", "GET /value?key=1", "PUT /value?key=1&version=1", "DELETE /value?key=1&version=1",
-		"GET /history", "GET /keys/sorted", "POST /value?key=1&type=string", "PUT /ttl?key=1",
-		"GET /work?prefix=", "PUT /queue?queue=1&paused=false", "POST /jobs?queue=1", "DELETE /jobs?queue=1&job=1", "POST /saga?saga=1&id=1",
+		"GET /history", "GET /events", "GET /session", "GET /keys/sorted", "POST /value?key=1&type=string", "PUT /ttl?key=1",
+		"GET /work?prefix=", "GET /job?queue=1&job=1", "PUT /queue?queue=1&paused=false", "POST /jobs?queue=1", "DELETE /jobs?queue=1&job=1", "POST /saga?saga=1&id=1",
 	} {
 		method, path, _ := strings.Cut(request, " ")
 		table += g.allowed("admin "+request, func(user string) bool {

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"net/http/httptest"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
+	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/rule"
@@ -49,6 +51,16 @@ func makeRule(t *testing.T, c *client.Client, nodes ...*Node) {
 	awaitSums(t, nodes, map[string]float64{`rule_quota_bytes{rule="jobs:"}`: 64 << 20})
 }
 
+// lookAt opens a key in the dashboard, which is no hit.
+func lookAt(t *testing.T, n *Node, key string) {
+	t.Helper()
+	out := httptest.NewRecorder()
+	n.newDashboard().ServeHTTP(out, httptest.NewRequestWithContext(access.With(t.Context(), access.System), "GET", "/value?key="+key, nil))
+	if out.Code != 200 {
+		t.Fatal(out.Code, out.Body)
+	}
+}
+
 func TestNodesTogetherReportEachRuleOnce(t *testing.T) {
 	t.Parallel()
 	cluster := NewLocal(t, LocalConfig{Nodes: 3})
@@ -65,6 +77,7 @@ func TestNodesTogetherReportEachRuleOnce(t *testing.T) {
 		if _, miss := c.Get(t.Context(), key+"x"); set != nil || hit != nil || !errors.Is(miss, client.ErrNotFound) {
 			t.Fatal(set, hit, miss)
 		}
+		lookAt(t, cluster.runningLocked()[i%3], key)
 	}
 	text := awaitSums(t, cluster.runningLocked(), map[string]float64{
 		`rule_keys{rule="jobs:"}`: 10, `rule_hits_total{rule="jobs:"}`: 10, `rule_misses_total{rule="jobs:"}`: 10, `rule_keys{rule="(default)"}`: 0,

@@ -264,4 +264,9 @@ var nodeFaults = []fault{
 		edits: []edit{{`if r.Header.Get("Ringraft-Dashboard") == "" {`, `if false {`}},
 		nets:  []net{{"TestPeopleActWithTheirOwnRights"}},
 	},
+	{
+		name: "endlesssession", what: "Somebody stays signed in at the dashboard with a revoked password.",
+		edits: []edit{{`case !account.takes(p.secret):`, `case false:`}},
+		nets:  []net{{"TestEachEndOfAccessHasItsReasonAndEndsLongRequests"}},
+	},
 }

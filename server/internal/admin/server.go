@@ -8,14 +8,12 @@ package admin
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/http/pprof"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -23,8 +21,8 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
-	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/server/internal/httpserver"
+	"github.com/ringraft/ringraft/server/internal/signin"
 	"github.com/ringraft/ringraft/transport/certs"
 )
 
@@ -39,7 +37,7 @@ const (
 	idleTimeout   = 2 * time.Minute  // without a request
 )
 
-// Config configures a server, see [NewServer]. All fields but Hosts are required.
+// Config configures a server, see [NewServer]. All fields but PublicPaths and Hosts are required.
 type Config struct {
 	Listener net.Listener // the server closes it
 	// Ready returns nil if the node takes requests for all groups. Otherwise its error gives the
@@ -61,6 +59,8 @@ type Config struct {
 	HotKeys func(context.Context) (any, error)
 	// Dashboard gets all other requests. The context has the user.
 	Dashboard http.Handler
+	// PublicPaths are the patterns of those that need no login. Their context has no user.
+	PublicPaths []string
 	// Hosts are more names for the node in requests, see [httpserver.Names].
 	Hosts []string
 }
@@ -68,18 +68,26 @@ type Config struct {
 // NewServer returns a server. Call Serve to start it. Shutdown ends profiles early.
 func NewServer(cfg Config) *httpserver.Server {
 	mux := http.NewServeMux()
+	gate := signin.NewGate(cfg.Users, originOf)
+	gate.Handle(mux)
 	metrics := promhttp.HandlerFor(cfg.Metrics, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
-	mux.HandleFunc("GET /metrics", forUsers(cfg.Users, 0, metrics.ServeHTTP))
-	mux.HandleFunc("GET /debug/requests", forUsers(cfg.Users, access.Admin, notable(cfg.Requests)))
-	mux.HandleFunc("GET /debug/hotkeys", forUsers(cfg.Users, access.Admin, hotKeys(cfg.HotKeys)))
-	few := make(places, maxLong)
-	mux.HandleFunc("GET /debug/pprof/", forUsers(cfg.Users, access.Admin, few.limit(brief(pprof.Index))))
-	mux.HandleFunc("GET /debug/pprof/cmdline", forUsers(cfg.Users, access.Admin, pprof.Cmdline))
-	mux.HandleFunc("GET /debug/pprof/profile", forUsers(cfg.Users, access.Admin, few.limit(brief(pprof.Profile))))
-	mux.HandleFunc("GET /debug/pprof/symbol", forUsers(cfg.Users, access.Admin, pprof.Symbol))
-	mux.HandleFunc("GET /debug/pprof/trace", forUsers(cfg.Users, access.Admin, few.limit(brief(pprof.Trace))))
-	mux.HandleFunc("GET /live", forUsers(cfg.Users, 0, few.limit(whileAdmitted(cfg.Users, cfg.Dashboard))))
-	mux.HandleFunc("/", forUsers(cfg.Users, 0, cfg.Dashboard.ServeHTTP))
+	mux.HandleFunc("GET /metrics", gate.For(0, metrics.ServeHTTP))
+	mux.HandleFunc("GET /debug/requests", gate.For(access.Admin, notable(cfg.Requests)))
+	mux.HandleFunc("GET /debug/hotkeys", gate.For(access.Admin, hotKeys(cfg.HotKeys)))
+	longPlaces := make(places, maxLong)
+	long := func(serve http.HandlerFunc) http.HandlerFunc {
+		return longPlaces.limitWith(fmt.Sprintf("this node serves %d open dashboards or profiles, the limit: close one, or use another node", maxLong), serve)
+	}
+	mux.HandleFunc("GET /debug/pprof/", gate.For(access.Admin, long(brief(pprof.Index))))
+	mux.HandleFunc("GET /debug/pprof/cmdline", gate.For(access.Admin, pprof.Cmdline))
+	mux.HandleFunc("GET /debug/pprof/profile", gate.For(access.Admin, long(brief(pprof.Profile))))
+	mux.HandleFunc("GET /debug/pprof/symbol", gate.For(access.Admin, pprof.Symbol))
+	mux.HandleFunc("GET /debug/pprof/trace", gate.For(access.Admin, long(brief(pprof.Trace))))
+	mux.HandleFunc("GET /live", gate.WhileAdmitted(long(cfg.Dashboard.ServeHTTP)))
+	mux.HandleFunc("/", gate.For(0, cfg.Dashboard.ServeHTTP))
+	for _, path := range cfg.PublicPaths {
+		mux.Handle("GET "+path, cfg.Dashboard)
+	}
 	all := http.NewServeMux()
 	all.HandleFunc("GET /healthz", func(out http.ResponseWriter, _ *http.Request) { answer(out, nil) })
 	all.HandleFunc("GET /readyz", readiness(cfg))
@@ -104,67 +112,8 @@ func NewServer(cfg Config) *httpserver.Server {
 	return s
 }
 
-// forUsers serves those whom the directory admits, if they have an ability.
-func forUsers(users *access.Directory, needed access.Ability, serve http.HandlerFunc) http.HandlerFunc {
-	return func(out http.ResponseWriter, r *http.Request) {
-		from := certs.OriginOf(r.Context().Value(connKey{}).(net.Conn))
-		u := users.Visitor(from)
-		if u.Unknown() {
-			http.Error(out, "this node does not know the users of the cluster yet", http.StatusServiceUnavailable)
-			return
-		}
-		if name, secret, named := r.BasicAuth(); named && !u.MayAll() {
-			var err error
-			switch u, err = users.LogIn(r.Context(), from, name, secret); {
-			case errors.Is(err, access.ErrBusy):
-				http.Error(out, err.Error(), http.StatusTooManyRequests)
-				return
-			case err != nil:
-				askForLogin(out, err.Error())
-				return
-			}
-		}
-		u = users.Admit(u, func() access.Origin { return from })
-		switch {
-		case u.Barred():
-			askForLogin(out, access.ErrProtected.Error())
-		case u.Name() == "" && !u.MayAll():
-			askForLogin(out, "this cluster has users: send a name and a secret")
-		case !u.Observes():
-			http.Error(out, "the ACL rules of this user forbid INFO, or limit it to Redis", http.StatusForbidden)
-		case !u.May(needed):
-			http.Error(out, "this is for administrators", http.StatusForbidden)
-		default:
-			serve(out, r.WithContext(access.With(r.Context(), u)))
-		}
-	}
-}
-
-// whileAdmitted ends a long request within a second after its user was switched off or removed.
-// A request without a login ends when the cluster gets users.
-func whileAdmitted(users *access.Directory, next http.Handler) http.HandlerFunc {
-	return func(out http.ResponseWriter, r *http.Request) {
-		var checking sync.WaitGroup
-		defer checking.Wait()
-		ctx, end := context.WithCancel(r.Context())
-		defer end()
-		checking.Go(func() {
-			defer end()
-			u := access.In(ctx)
-			for u.MayAll() || u.Name() != "" && users.Recognized(users.Anybody(), u.Name) == u {
-				if !tasks.Pause(ctx, time.Second) {
-					return
-				}
-			}
-		})
-		next.ServeHTTP(out, r.WithContext(ctx))
-	}
-}
-
-// askForLogin refuses a request. A browser then asks for a name and a secret.
-func askForLogin(out http.ResponseWriter, reason string) {
-	out.Header().Set("WWW-Authenticate", `Basic realm="ringraft", charset="UTF-8"`)
-	http.Error(out, reason, http.StatusUnauthorized)
+func originOf(r *http.Request) access.Origin {
+	return certs.OriginOf(r.Context().Value(connKey{}).(net.Conn))
 }
 
 // answer answers a health check. Probes only need the status code.
@@ -234,13 +183,17 @@ type places chan struct{}
 
 // limit refuses requests while all places are taken.
 func (p places) limit(serve http.HandlerFunc) http.HandlerFunc {
+	return p.limitWith(fmt.Sprintf("%d such requests are being served, the limit; try again", cap(p)), serve)
+}
+
+func (p places) limitWith(refusal string, serve http.HandlerFunc) http.HandlerFunc {
 	return func(out http.ResponseWriter, r *http.Request) {
 		select {
 		case p <- struct{}{}:
 			defer func() { <-p }()
 			serve(out, r)
 		default:
-			http.Error(out, fmt.Sprintf("%d such requests are being served, the limit; try again, or close some profiles or live pages", cap(p)), http.StatusServiceUnavailable)
+			http.Error(out, refusal, http.StatusServiceUnavailable)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func start(t *testing.T) *running {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "answer"}, func() float64 { return 42 }))
 	r.Server = NewServer(Config{
-		Listener: l, Users: r.users, Dashboard: http.HandlerFunc(dashboard), Metrics: metrics, Logger: slog.New(slog.DiscardHandler), Hosts: []string{"n1.internal"}, Requests: requests,
+		Listener: l, Users: r.users, Dashboard: http.HandlerFunc(dashboard), PublicPaths: []string{"/js/"}, Metrics: metrics, Logger: slog.New(slog.DiscardHandler), Hosts: []string{"n1.internal"}, Requests: requests,
 		Shortage: func() string { return "" },
 		HotKeys:  func(context.Context) (any, error) { return map[string][]string{"keys": {"k"}}, nil },
 		Ready: func() error {
@@ -163,6 +163,18 @@ func TestUsersSeeWhatTheyMay(t *testing.T) {
 	}
 }
 
+func TestOnlyThePagesOwnFilesNeedNoLogin(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	r.users.Set([]access.Account{{Name: "ops"}})
+	for request, want := range map[string]int{"GET /js/main.js": 404, "POST /js/main.js": 401, "GET /keys": 401, "GET /js/../keys": 401, "GET /session": 401} {
+		method, path, _ := strings.Cut(request, " ")
+		if status, body := r.ask(method, path, ""); status != want {
+			t.Errorf("%s: %d %s, want %d", request, status, body, want)
+		}
+	}
+}
+
 // TestShutdownEndsProfiles that would take a minute.
 func TestShutdownEndsProfiles(t *testing.T) {
 	t.Parallel()
@@ -220,21 +232,6 @@ func TestSlowClientsGiveWay(t *testing.T) {
 		if c.waits[conn].IsZero() {
 			t.Errorf("body %q: the connection keeps its place until the answer is read", body)
 		}
-	}
-}
-
-func TestBrowserIsAskedAgainAfterAWrongSecret(t *testing.T) {
-	t.Parallel()
-	users := access.NewDirectory()
-	users.Set([]access.Account{{Name: "ops"}})
-	wrong, _ := access.NewSecret()
-	out, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", http.NoBody)
-	r.SetBasicAuth("ops", wrong)
-	conn, _ := net.Pipe()
-	r = r.WithContext(context.WithValue(t.Context(), connKey{}, conn))
-	forUsers(users, 0, dashboard)(out, r)
-	if out.Code != 401 || out.Header().Get("WWW-Authenticate") == "" {
-		t.Errorf("status %d, %v; want 401 with WWW-Authenticate", out.Code, out.Header())
 	}
 }
 

@@ -121,16 +121,46 @@ func (s set) page(ctx context.Context, from, member string, count int) (page, er
 	return page{elements: []element{{[]byte(member)}}}, err
 }
 
-// edit adds before it removes: an empty set would lose its time to live.
 func (s set) edit(ctx context.Context, e element, member string) error {
+	return s.rename(ctx, e, member, false)
+}
+
+// rename returns errExists if the new member exists, unless the two may merge. It adds before it removes: an empty set would lose its
+// time to live.
+func (s set) rename(ctx context.Context, e element, member string, merge bool) error {
 	if member == e.name() {
 		return nil
 	}
-	return s.commit(ctx, client.IfAnswer("1", "sismember", e.name()), s.op("sadd", member), s.op("srem", e.name()))
+	txn := client.Txn{
+		If:   []client.Compare{client.When(s.key, client.IfAnswer("1", "sismember", e.name()))},
+		Then: []client.Op{s.op("sadd", member), s.op("srem", e.name())},
+	}
+	if !merge {
+		txn.If = append(txn.If, client.When(s.key, client.IfAnswer("0", "sismember", member)))
+	}
+	res, err := s.client.Txn(ctx, txn)
+	if err != nil || res.Met {
+		return err
+	}
+	old, err := s.do(ctx, "sismember", e.name())
+	if err != nil {
+		return err
+	}
+	if old.Number == 0 || merge {
+		return errChanged
+	}
+	return errExists
 }
 
 func (s set) remove(ctx context.Context, e element) error {
-	_, err := s.do(ctx, "srem", e.name())
+	return removedOne(s.do(ctx, "srem", e.name()))
+}
+
+// removedOne returns errChanged if a command has found nothing to remove.
+func removedOne(a client.Answer, err error) error {
+	if err == nil && a.Number == 0 {
+		return errChanged
+	}
 	return err
 }
 
@@ -192,8 +222,7 @@ func (stream) edit(context.Context, element, string) error {
 }
 
 func (s stream) remove(ctx context.Context, e element) error {
-	_, err := s.do(ctx, "xdel", e.name())
-	return err
+	return removedOne(s.do(ctx, "xdel", e.name()))
 }
 
 func flatten(e element, nested any) element {

@@ -50,9 +50,11 @@ type elementLine struct {
 	Omitted int       `json:"omitted,omitempty"` // cells
 }
 
-func (e element) line() elementLine {
-	line := elementLine{Digest: e.digest(), Omitted: max(0, len(e)-previewCells)}
-	for _, cell := range e[:len(e)-line.Omitted] {
+// line has the cells from an index on.
+func (e element) line(first int) elementLine {
+	end := min(len(e), first+previewCells-min(first, 1)) // only the first line has the ID
+	line := elementLine{Digest: e.digest(), Omitted: len(e) - end}
+	for _, cell := range e[first:end] {
 		line.Cells = append(line.Cells, excerptOf(cell, 0, previewBytes))
 	}
 	return line
@@ -94,7 +96,17 @@ func cell(ctx context.Context, k record, r *http.Request) (any, error) {
 	return excerptOf(e[cell], offset, shownBytes), cmp.Or(badCell, badOffset)
 }
 
-// putElement replaces a page of an element's last cell.
+// moreCells answers with the cells of a stream's entry that a table has left out.
+func moreCells(ctx context.Context, k record, r *http.Request) (any, error) {
+	_, e, err := shownElement(ctx, k, r)
+	if err != nil {
+		return nil, err
+	}
+	first, err := number(r, "cell", len(e))
+	return e.line(first), err
+}
+
+// putElement replaces a page of an element's last cell. A set's member gets the name of another one only with the parameter merge.
 func putElement(ctx context.Context, k record, r *http.Request, body []byte) error {
 	c, e, err := shownElement(ctx, k, r)
 	if err != nil {
@@ -103,6 +115,9 @@ func putElement(ctx context.Context, k record, r *http.Request, body []byte) err
 	edited, err := splice(r, e[len(e)-1], body)
 	if err != nil {
 		return err
+	}
+	if members, isSet := c.(set); isSet && r.Form.Has("merge") {
+		return members.rename(ctx, e, string(edited), true)
 	}
 	return c.edit(ctx, e, string(edited))
 }

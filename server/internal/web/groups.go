@@ -2,11 +2,13 @@ package web
 
 import (
 	"context"
+	"math"
+	"net/http"
 	"slices"
 )
 
 // shownGroups is how many consumer groups of a stream an answer has.
-const shownGroups = 200
+const shownGroups = 50
 
 // consumerGroup is a line of XINFO GROUPS.
 type consumerGroup struct {
@@ -17,15 +19,19 @@ type consumerGroup struct {
 	Lag       *int64 `json:"lag"` // nil if deleted entries make it unknown
 }
 
-// groups returns the first consumer groups, and how many there are.
-func (s stream) groups(ctx context.Context) (first []consumerGroup, count int, err error) {
+// groups returns the consumer groups from the index in the parameter group on, and how many there are.
+func (s stream) groups(ctx context.Context, r *http.Request) (page []consumerGroup, count int, err error) {
+	first, err := number(r, "group", math.MaxInt32)
+	if err != nil {
+		return nil, 0, err
+	}
 	a, err := s.do(ctx, "xinfo|groups")
 	all := a.Nested()
-	for _, group := range all[:min(len(all), shownGroups)] {
+	for _, group := range all[min(len(all), first):min(len(all), first+shownGroups)] {
 		pairs, _ := group.([]any)
-		first = append(first, newConsumerGroup(pairs))
+		page = append(page, newConsumerGroup(pairs))
 	}
-	return first, len(all), err
+	return page, len(all), err
 }
 
 func newConsumerGroup(pairs []any) (g consumerGroup) {

@@ -43,6 +43,7 @@ func keys(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 // keyList describes one part of a scan.
 type keyList struct {
 	Keys     []keyLine    `json:"keys"`
+	Before   []text       `json:"before"` // the last names on earlier pages, for the way back
 	Prefixes []prefixLine `json:"prefixes"`
 	Matches  int          `json:"matches"`
 	Skipped  int          `json:"skipped"` // matches on earlier pages
@@ -67,8 +68,11 @@ func (d *Dashboard) sortedKeys(ctx context.Context, c *client.Client, r *http.Re
 	if err != nil {
 		return nil, err
 	}
-	list := keyList{Prefixes: s.prefixLines(), Matches: s.matches, Skipped: s.skipped, Next: caller.CursorText(next), Scanned: shareBefore(next)}
-	list.Keys, err = describeAll(ctx, c, s.db, s.lowest)
+	list := keyList{Before: []text{}, Prefixes: s.prefixLines(), Matches: s.names.total, Skipped: s.names.skipped, Next: caller.CursorText(next), Scanned: shareBefore(next)}
+	for _, e := range s.names.before {
+		list.Before = append(list.Before, textOf(e.name))
+	}
+	list.Keys, err = describeAll(ctx, c, s.db, s.names.page)
 	return list, err
 }
 
@@ -103,9 +107,10 @@ func (d *Dashboard) scan(ctx context.Context, o op.Scan, cursor string, offer fu
 }
 
 // describeAll asks for all names at once. There are at most keysAtOnce.
-func describeAll(ctx context.Context, c *client.Client, db int, names [][]byte) ([]keyLine, error) {
+func describeAll(ctx context.Context, c *client.Client, db int, names []entry[struct{}]) ([]keyLine, error) {
 	lines, errs := make([]keyLine, len(names)), make([]error, len(names))
-	tasks.InParallel(names, func(i int, name []byte) {
+	tasks.InParallel(names, func(i int, e entry[struct{}]) {
+		name := e.name
 		s, err := record{c, string(database.Key(db, name))}.summary(ctx)
 		if errors.Is(err, op.ErrNotFound) || errors.Is(err, op.ErrConflict) { // removed, or replaced by another type
 			s, err = summary{kind: "none"}, nil

@@ -50,7 +50,7 @@ func TestBoundedPartsOfAScanMergeIntoASortedPage(t *testing.T) {
 	t.Parallel()
 	b := newBoard(t)
 	b.d.scans = 1
-	var all, merged []string
+	var all, merged, before []string
 	for i := range 2500 {
 		all = append(all, fmt.Sprintf("%04d:name", i))
 		b.set(all[i], "")
@@ -63,6 +63,13 @@ func TestBoundedPartsOfAScanMergeIntoASortedPage(t *testing.T) {
 			t.Fatalf("a part has %d matches, %d prefixes and the keys %q", part.Matches, len(part.Prefixes), part.names())
 		}
 		merged, matches, skipped = append(merged, part.names()...), matches+part.Matches, skipped+part.Skipped
+		for _, name := range part.Before {
+			before = append(before, name.raw())
+		}
+	}
+	slices.Sort(before)
+	if got := before[len(before)-keysAtOnce:]; !slices.Equal(got, all[600:700]) {
+		t.Errorf("the page before has %q", got)
 	}
 	slices.Sort(merged)
 	if !slices.Equal(merged[:keysAtOnce], all[700:800]) || matches != len(all) || skipped != 700 {

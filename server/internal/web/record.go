@@ -11,7 +11,14 @@ import (
 var (
 	errChanged = errors.New("the value has changed since it was loaded: reload it, and try again")
 	errExists  = errors.New("that name exists already: edit it, or choose another name")
+	errNoKey   = notFound("this key does not exist: it was deleted or evicted, or it has expired")
 )
+
+// notFound is op.ErrNotFound in other words.
+type notFound string
+
+func (e notFound) Error() string { return string(e) }
+func (notFound) Unwrap() error   { return op.ErrNotFound }
 
 // record is a key, with a client that has the rights of the request's user.
 type record struct {

@@ -17,11 +17,9 @@ type selection struct {
 	db       int
 	prefix   []byte
 	contains [][]byte // after the prefix, in this order
-	from     []byte   // lower names are on earlier pages
 
-	lowest           [][]byte // sorted, at most keysAtOnce
-	matches, skipped int
-	prefixes         map[string]*int // matches by their name up to the next colon
+	names    window[struct{}]
+	prefixes map[string]*int // matches by their name up to the next colon
 }
 
 type prefixLine struct {
@@ -31,7 +29,8 @@ type prefixLine struct {
 
 func newSelection(r *http.Request) (*selection, error) {
 	db, err := number(r, "db", database.Count-1)
-	s := &selection{db: db, prefix: []byte(r.FormValue("prefix")), from: []byte(r.FormValue("from")), prefixes: map[string]*int{}}
+	s := &selection{db: db, prefix: []byte(r.FormValue("prefix")), prefixes: map[string]*int{}}
+	s.names = window[struct{}]{size: keysAtOnce, from: []byte(r.FormValue("from"))}
 	for _, part := range r.Form["contains"] {
 		s.contains = append(s.contains, []byte(part))
 	}
@@ -43,13 +42,8 @@ func (s *selection) offer(key []byte) {
 	if db != s.db || !s.match(name) {
 		return
 	}
-	s.matches++
 	s.countPrefix(name)
-	if bytes.Compare(name, s.from) < 0 {
-		s.skipped++
-	} else if i, _ := slices.BinarySearchFunc(s.lowest, name, bytes.Compare); i < keysAtOnce {
-		s.lowest = slices.Insert(s.lowest[:min(len(s.lowest), keysAtOnce-1)], i, bytes.Clone(name))
-	}
+	s.names.offer(name, struct{}{})
 }
 
 func (s *selection) match(name []byte) bool {

@@ -10,7 +10,9 @@ import (
 
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
+	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/opcodec"
 	"github.com/ringraft/ringraft/internal/redis/database"
 )
 
@@ -27,7 +29,11 @@ func (d *Dashboard) askKey(do func(ctx context.Context, k record, r *http.Reques
 		if r.Form.Has("db") {
 			key = string(database.Key(db, []byte(key)))
 		}
-		return do(ctx, record{c, key}, r)
+		doc, err := do(ctx, record{c, key}, r)
+		if errors.Is(err, op.ErrNotFound) {
+			err = errNoKey
+		}
+		return doc, err
 	})
 }
 
@@ -50,13 +56,14 @@ func (d *Dashboard) changeKey(do func(ctx context.Context, k record, r *http.Req
 type value struct {
 	text
 	Type     string        `json:"type"`
-	Size     int64         `json:"size"`    // bytes of a string, elements of a collection
-	Version  string        `json:"version"` // a number beyond those of JavaScript
+	Size     int64         `json:"size"`             // bytes of a string, elements of a collection
+	Version  string        `json:"version"`          // a number beyond those of JavaScript
+	Digest   string        `json:"digest,omitempty"` // of a whole string
 	TTL      int64         `json:"ttl_ms"`
 	Elements []elementLine `json:"elements,omitempty"`
 	Next     string        `json:"next,omitempty"` // the parameter from for the next elements
 
-	Groups     []consumerGroup `json:"groups,omitempty"` // the first ones of a stream
+	Groups     []consumerGroup `json:"groups,omitempty"` // a page of those of a stream
 	GroupCount int             `json:"group_count,omitempty"`
 }
 
@@ -80,10 +87,10 @@ func readValue(ctx context.Context, k record, r *http.Request) (any, error) {
 	doc := newValue(s)
 	doc.Next = p.next
 	for _, e := range p.elements {
-		doc.Elements = append(doc.Elements, e.line())
+		doc.Elements = append(doc.Elements, e.line(0))
 	}
 	if entries, isStream := elements.(stream); isStream && err == nil {
-		doc.Groups, doc.GroupCount, err = entries.groups(ctx)
+		doc.Groups, doc.GroupCount, err = entries.groups(ctx, r)
 	}
 	return doc, err
 }
@@ -96,44 +103,62 @@ func readString(ctx context.Context, k record, r *http.Request) (value, error) {
 	v, err := k.client.Get(ctx, k.key)
 	doc := newValue(summary{stringType, int64(len(v.Bytes)), v.TTL.Milliseconds(), v.Version})
 	doc.text = excerptOf(v.Bytes, offset, shownBytes).text
+	doc.Digest = element{v.Bytes}.digest()
 	return doc, err
 }
 
-// put replaces a string or, with the parameter length, one page of it. The time to live and the protection stay.
+// putTries is how often put reads a string whose version keeps changing.
+const putTries = 10
+
+// put replaces a string or, with the parameter length, one page of it. The time to live and the protection stay. It compares the
+// digest that was shown, because a new time to live changes the version too.
 func put(ctx context.Context, k record, r *http.Request, body []byte) error {
-	version, err := shownVersion(r)
-	if err != nil {
-		return err
+	set := op.Set{Key: []byte(k.key), Value: body, KeepTTL: true, KeepProtection: true}
+	forbidden := opcodec.Forbids(set, access.In(ctx))
+	if forbidden != nil {
+		return forbidden
 	}
-	if r.Form.Has("length") {
+	for range putTries {
 		old, err := k.client.Get(ctx, k.key)
+		if errors.Is(err, op.ErrConflict) { // it is a collection now
+			return errChanged
+		}
 		if err != nil {
 			return err
 		}
-		if old.Version != version {
+		if (element{old.Bytes}).digest() != r.FormValue("digest") {
 			return errChanged
 		}
-		if body, err = splice(r, old.Bytes, body); err != nil {
+		if r.Form.Has("length") {
+			set.Value, err = splice(r, old.Bytes, body)
+		}
+		if err != nil {
+			return err
+		}
+		set.Cond = op.Cond{Kind: op.CondVersion, Version: old.Version}
+		res, err := direct.Of(k.client).Ask(ctx, set, client.Local)
+		if !res.Unmet {
 			return err
 		}
 	}
-	unchanged := op.Cond{Kind: op.CondVersion, Version: version}
-	res, err := direct.Of(k.client).Ask(ctx, op.Set{Key: []byte(k.key), Value: body, KeepTTL: true, KeepProtection: true, Cond: unchanged}, client.Local)
-	if res.Unmet {
-		return errChanged
-	}
-	return err
+	return op.Unavailable("others write this key all the time, so nothing was saved: try again")
 }
 
 // remove deletes a key of any type. The version "any" is for keys that change faster than a person can click.
 func remove(ctx context.Context, k record, r *http.Request, _ []byte) error {
 	if r.FormValue("version") == "any" {
-		_, err := k.client.Delete(ctx, k.key)
+		existed, err := k.client.Delete(ctx, k.key)
+		if err == nil && !existed {
+			return errNoKey
+		}
 		return err
 	}
 	version, err := shownVersion(r)
 	if err == nil {
 		_, err = k.client.Delete(ctx, k.key, client.IfVersion(version))
+	}
+	if errors.Is(err, client.ErrConditionNotMet) {
+		return errChanged
 	}
 	return err
 }

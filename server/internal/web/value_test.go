@@ -133,7 +133,8 @@ func TestEditingAPageOfAStringKeepsAllElse(t *testing.T) {
 	if first.Text == "" || second.Text == "" {
 		t.Fatal("a page ends within a character")
 	}
-	place := []string{"key", "k", "version", second.Version, "offset", fmt.Sprint(len(first.Text)), "length", fmt.Sprint(len(second.Text))}
+	place := []string{"key", "k", "digest", second.Digest, "offset", fmt.Sprint(len(first.Text)), "length", fmt.Sprint(len(second.Text))}
+	b.do("PUT", "/ttl", "key", "k", "ttl_ms", "7200000") // changes only the version
 	b.expect(200, "PUT /value", "\xff", place...)
 	b.expect(409, "PUT /value", "late", place...)
 	b.expect(409, "PUT /value", "late", place[:4]...)
@@ -211,7 +212,7 @@ func TestKeysNeedRightsAndWritesNeedTheHeader(t *testing.T) {
 	for _, request := range []string{"GET /value", "GET /element"} {
 		b.expect(403, request, "", append(place, "key", "secret:k")...)
 	}
-	for _, request := range []string{"POST /value", "DELETE /value", "PUT /ttl", "POST /element", "PUT /element", "DELETE /element"} {
+	for _, request := range []string{"POST /value", "PUT /value", "DELETE /value", "PUT /ttl", "POST /element", "PUT /element", "DELETE /element"} {
 		b.expect(403, request, cells("b 2"), place...)
 		method, path, _ := strings.Cut(request, " ")
 		out := httptest.NewRecorder()
@@ -234,5 +235,42 @@ func TestAStreamShowsItsConsumerGroups(t *testing.T) {
 	got, _ := json.Marshal(get[value](b, "/value", "key", "k").Groups)
 	if want := `[{"text":"mail","consumers":1,"pending":0,"last_delivered":"1-0","lag":2}]`; string(got) != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestMembersMergeOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	b := newBoard(t)
+	b.command("sadd", "k", "a", "b")
+	place := b.wantElements("a b").place(0)
+	b.expect(409, "PUT /element", "b", place...)
+	b.wantElements("a b")
+	b.expect(200, "PUT /element", "b", append(place, "merge", "1")...)
+	b.wantElements("b")
+}
+
+func TestAllFieldsAndGroupsOfAStreamCanBeSeen(t *testing.T) {
+	t.Parallel()
+	b := newBoard(t)
+	args := []string{"1"}
+	for i := range previewCells {
+		args = append(args, "field", fmt.Sprint(i))
+	}
+	b.command("xadd", "k", args...)
+	for i := range shownGroups + 1 {
+		b.command("xgroup|create", "k", fmt.Sprintf("g%03d", i), "0")
+	}
+	v := get[value](b, "/value", "key", "k", "group", fmt.Sprint(shownGroups))
+	if len(v.Groups) != 1 || v.Groups[0].Text != "g050" || v.GroupCount != shownGroups+1 {
+		t.Errorf("the second page has %+v of %d groups", v.Groups, v.GroupCount)
+	}
+	line := v.Elements[0]
+	seen := len(line.Cells)
+	for line.Omitted > 0 {
+		line = get[elementLine](b, "/element/cells", append(v.place(0), "cell", fmt.Sprint(seen))...)
+		seen += len(line.Cells)
+	}
+	if seen != len(args) || line.Cells[1].Text != args[len(args)-1] {
+		t.Errorf("%d of %d cells, and the last ones are %+v", seen, len(args), line.Cells)
 	}
 }

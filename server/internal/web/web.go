@@ -5,6 +5,7 @@
 //
 //   - Keys and work are read and changed with the rights of the request's user.
 //   - A write needs a header that only the page itself can set.
+//   - A read is no use of its key, and no hit or miss.
 package web
 
 import (
@@ -51,6 +52,8 @@ type Config struct {
 	State func(ctx context.Context) any
 	// History returns the samples for the charts after a time in ms since the Unix epoch, as a list for JSON.
 	History func(after int64) any
+	// Events returns all events of the cluster, as a list for JSON. The state has only the last ones.
+	Events func(ctx context.Context) (any, error)
 }
 
 // Dashboard serves the page and its data. The user of a request is in its context, see [access.With].
@@ -68,13 +71,10 @@ type Dashboard struct {
 // New returns a dashboard.
 func New(cfg Config) *Dashboard {
 	d := &Dashboard{cfg: cfg, mux: http.NewServeMux(), asks: make(chan struct{}, asksAtOnce), scans: scansAtOnce}
-	files, err := fs.Sub(static, "static")
-	if err != nil {
-		panic(err) // the directory is part of the program
-	}
-	d.mux.Handle("GET /", http.FileServerFS(files))
+	d.mux.Handle("GET /", http.FileServerFS(files()))
 	d.mux.HandleFunc("GET /live", d.live)
 	d.mux.HandleFunc("GET /history", d.history)
+	d.mux.HandleFunc("GET /events", d.ask(askTime, d.events))
 	d.mux.HandleFunc("GET /keys", d.ask(askTime, keys))
 	d.mux.HandleFunc("GET /keys/sorted", d.ask(scanTime+askTime, d.sortedKeys))
 	d.mux.HandleFunc("GET /keys/largest", d.ask(scanTime+askTime, d.largestKeys))
@@ -84,15 +84,43 @@ func New(cfg Config) *Dashboard {
 	d.mux.HandleFunc("POST /value", d.changeKey(create))
 	d.mux.HandleFunc("PUT /ttl", d.changeKey(expire))
 	d.mux.HandleFunc("GET /element", d.askKey(cell))
+	d.mux.HandleFunc("GET /element/cells", d.askKey(moreCells))
 	d.mux.HandleFunc("POST /element", d.changeKey(addElement))
 	d.mux.HandleFunc("PUT /element", d.changeKey(putElement))
 	d.mux.HandleFunc("DELETE /element", d.changeKey(removeElement))
 	d.mux.HandleFunc("GET /work", d.ask(workTime, readWork))
-	d.mux.HandleFunc("PUT /queue", writes(d.pause))
-	d.mux.HandleFunc("POST /jobs", writes(d.retryJobs))
-	d.mux.HandleFunc("DELETE /jobs", writes(d.removeJob))
-	d.mux.HandleFunc("POST /saga", writes(d.retrySaga))
+	d.mux.HandleFunc("GET /job", d.ask(askTime, readJob))
+	d.mux.HandleFunc("PUT /queue", d.act(pause))
+	d.mux.HandleFunc("POST /jobs", d.act(retryJobs))
+	d.mux.HandleFunc("DELETE /jobs", d.act(removeJob))
+	d.mux.HandleFunc("POST /saga", d.act(retrySaga))
 	return d
+}
+
+func files() fs.FS {
+	inner, err := fs.Sub(static, "static")
+	if err != nil {
+		panic(err) // the directory is part of the program
+	}
+	return inner
+}
+
+// PublicPaths returns the paths of the page's own files, as patterns of [http.ServeMux]. They say nothing of the cluster, and a browser
+// needs them to sign in.
+func PublicPaths() []string {
+	entries, err := fs.ReadDir(files(), ".")
+	if err != nil {
+		panic(err) // as in files
+	}
+	paths := []string{"/{$}"}
+	for _, e := range entries {
+		path := "/" + e.Name()
+		if e.IsDir() {
+			path += "/"
+		}
+		paths = append(paths, path)
+	}
+	return paths
 }
 
 func (d *Dashboard) ServeHTTP(out http.ResponseWriter, r *http.Request) {
@@ -166,7 +194,9 @@ func (d *Dashboard) ask(limit time.Duration, do func(context.Context, *client.Cl
 }
 
 func answer(out http.ResponseWriter, doc any, err error) {
+	out.Header().Set("Cache-Control", "no-store") // values must not outlast a sign-out
 	if err != nil {
+		out.Header().Set("Ringraft-Cause", causeOf(err))
 		http.Error(out, messageOf(err), statusOf(err))
 		return
 	}
@@ -178,6 +208,21 @@ func answer(out http.ResponseWriter, doc any, err error) {
 func (d *Dashboard) history(out http.ResponseWriter, r *http.Request) {
 	after, err := number(r, "after", int64(math.MaxInt64))
 	answer(out, d.cfg.History(after), err)
+}
+
+func (d *Dashboard) events(ctx context.Context, _ *client.Client, _ *http.Request) (any, error) {
+	return d.cfg.Events(ctx)
+}
+
+// causeOf names the refusals to which the page has an answer. It returns "" for others.
+func causeOf(err error) string {
+	switch {
+	case errors.Is(err, errChanged):
+		return "changed"
+	case errors.Is(err, errExists):
+		return "exists"
+	}
+	return ""
 }
 
 // messageOf leaves out the place in a transaction, since the user has written none.

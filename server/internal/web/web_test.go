@@ -28,7 +28,7 @@ func TestFewValuesAreReadAtOnce(t *testing.T) {
 		return out.Code, out.Body.String()
 	}
 	for range 2 * asksAtOnce {
-		if status, body := get(t.Context()); status != 200 || len(body) < shownBytes || len(body) > shownBytes+100 {
+		if status, body := get(t.Context()); status != 200 || len(body) < shownBytes || len(body) > shownBytes+200 {
 			t.Fatalf("status %d, %d bytes; want the first %d", status, len(body), shownBytes)
 		}
 	}

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -10,18 +9,16 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/queue"
-	"github.com/ringraft/ringraft/reconcile"
-	"github.com/ringraft/ringraft/saga"
 )
 
 // This file tells which work waits in the cluster: queues, outboxes, and the jobs that people should look at. The user of the request must have the
-// right to list them.
+// right to list them. Each of the three lists has pages of its own.
 
 const (
-	// mostLines is about how many queues, outboxes and jobs the page shows, of each.
-	mostLines = 200
-	// mostJobs is how many of the jobs can be in one state of a queue.
-	mostJobs = 20
+	// namesAtOnce is how many queues, and how many outboxes, a page has.
+	namesAtOnce = 50
+	// searchedQueues is in how many queues the search for one page of jobs looks at most.
+	searchedQueues = 200
 	// workTime limits how long it may take to find out. To find the names, the groups look through all their records.
 	workTime = 20 * time.Second
 )
@@ -30,7 +27,12 @@ type work struct {
 	Queues   []queueLine  `json:"queues"`
 	Outboxes []outboxLine `json:"outboxes"`
 	Jobs     []jobLine    `json:"jobs"` // to look at
-	More     bool         `json:"more"` // there are more of something
+	More     bool         `json:"more"` // one of the lists has a next page
+
+	QueuePage  paging    `json:"queue_page"`
+	OutboxPage paging    `json:"outbox_page"`
+	NextJobs   *jobPlace `json:"next_jobs,omitempty"`
+	Dead       int       `json:"dead"` // jobs in all queues with the prefix
 }
 
 type queueLine struct {
@@ -57,59 +59,59 @@ type groupLine struct {
 	Oldest int64  `json:"oldest_ms"`
 }
 
-type jobLine struct {
-	Queue  string `json:"queue"`
-	Job    uint64 `json:"job,string"`
-	ID     string `json:"id"`
-	State  string `json:"state"` // dead, difference or, of a saga, stuck or unknown
-	Reason string `json:"reason"`
-	Owner  string `json:"owner,omitempty"` // of a difference
-	Age    int64  `json:"age_ms"`
-	Saga   string `json:"saga,omitempty"` // its name, if the job is one
-	Step   string `json:"step,omitempty"`
+// readWork takes the starts of the pages from the parameters queues, outboxes, and jobs with cursor.
+func readWork(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+	w := work{Queues: []queueLine{}, Outboxes: []outboxLine{}}
+	listed := window[queue.Status]{size: namesAtOnce, from: []byte(r.FormValue("queues"))}
+	searched := window[queue.Status]{size: searchedQueues, from: []byte(r.FormValue("jobs"))}
+	for s, err := range queue.All(ctx, c, r.FormValue("prefix")) {
+		if err != nil {
+			return nil, err
+		}
+		w.Dead += s.Dead
+		listed.offer([]byte(s.Name), s)
+		if slices.Max(listedCounts(s)) > 0 {
+			searched.offer([]byte(s.Name), s)
+		}
+	}
+	for _, e := range listed.page {
+		s := e.value
+		w.Queues = append(w.Queues, queueLine{s.Name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, age(s.Oldest, direct.Of(c).Now()), s.Paused})
+	}
+	w.QueuePage = listed.paging()
+	search := jobSearch{client: c, lines: []jobLine{}}
+	err := search.run(ctx, &searched, r.FormValue("cursor"))
+	if err != nil {
+		return nil, err
+	}
+	w.Jobs = search.lines
+	w.NextJobs = search.next
+	err = w.addOutboxes(ctx, c, r)
+	w.More = w.QueuePage.Next != nil || w.OutboxPage.Next != nil || w.NextJobs != nil
+	return w, err
 }
 
-func readWork(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
-	prefix := r.FormValue("prefix")
-	w := work{Queues: []queueLine{}, Outboxes: []outboxLine{}, Jobs: []jobLine{}}
-	for s, err := range queue.All(ctx, c, prefix) {
+func (w *work) addOutboxes(ctx context.Context, c *client.Client, r *http.Request) error {
+	listed := window[struct{}]{size: namesAtOnce, from: []byte(r.FormValue("outboxes"))}
+	for name, err := range c.Outboxes(ctx, r.FormValue("prefix")) {
 		if err != nil {
-			return w, err
+			return err
 		}
-		if len(w.Queues) == mostLines {
-			w.More = true
-			break
-		}
-		w.Queues = append(w.Queues, queueLine{s.Name, s.Ready, s.Delayed, s.Claimed, s.Behind, s.Dead, age(s.Oldest, direct.Of(c).Now()), s.Paused})
-		if len(w.Jobs) >= mostLines {
-			w.More = true
-			continue
-		}
-		jobs, err := notable(ctx, queue.New(c, s.Name), s, direct.Of(c).Now())
-		if err != nil {
-			return w, err
-		}
-		w.Jobs = append(w.Jobs, jobs...)
+		listed.offer([]byte(name), struct{}{})
 	}
-	for name, err := range c.Outboxes(ctx, prefix) {
+	w.OutboxPage = listed.paging()
+	for _, e := range listed.page {
+		s, err := c.OutboxAt(string(e.name)).Status(ctx)
 		if err != nil {
-			return w, err
+			return err
 		}
-		if len(w.Outboxes) == mostLines {
-			w.More = true
-			break
-		}
-		s, err := c.OutboxAt(name).Status(ctx)
-		if err != nil {
-			return w, err
-		}
-		line := outboxLine{name, s.Events, s.Oldest.Milliseconds(), []groupLine{}}
+		line := outboxLine{string(e.name), s.Events, s.Oldest.Milliseconds(), []groupLine{}}
 		for _, g := range s.Groups {
 			line.Groups = append(line.Groups, groupLine{g.Group, g.Events, g.Oldest.Milliseconds()})
 		}
 		w.Outboxes = append(w.Outboxes, line)
 	}
-	return w, nil
+	return nil
 }
 
 // age returns how long ago something was, in ms, and 0 for the zero time.
@@ -118,50 +120,4 @@ func age(t, now time.Time) int64 {
 		return 0
 	}
 	return max(now.Sub(t).Milliseconds(), 1)
-}
-
-// notable returns the jobs of a queue that people should look at: dead ones, sagas that are stuck or of which a step may have happened, and
-// differences that a comparison has found.
-func notable(ctx context.Context, q queue.Queue, s queue.Status, now time.Time) (lines []jobLine, err error) {
-	_, isSaga := saga.NameOf(q.Name())
-	for state, jobs := range map[queue.State]int{queue.StateDead: s.Dead, queue.StateDelayed: s.Delayed, queue.StateReady: s.Ready, queue.StateClaimed: s.Claimed} {
-		if jobs == 0 {
-			continue
-		}
-		page, next, err := q.JobsPage(ctx, state, nil, 1)
-		if err != nil {
-			return nil, err
-		}
-		// The jobs of a queue are alike. So the first one tells whether they are differences.
-		if len(page) > 0 && next != nil && (isSaga || noteOf(q, page[0], now) != nil) {
-			more, _, err := q.JobsPage(ctx, state, next, mostJobs-1)
-			if err != nil {
-				return nil, err
-			}
-			page = append(page, more...)
-		}
-		for _, j := range page {
-			if line := noteOf(q, j, now); line != nil {
-				lines = append(lines, *line)
-			}
-		}
-	}
-	slices.SortFunc(lines, func(a, b jobLine) int { return cmp.Compare(a.Job, b.Job) }) // the oldest first
-	return lines, nil
-}
-
-// noteOf returns what there is to see at a job, nil if it takes its usual way.
-func noteOf(q queue.Queue, j queue.Stored, now time.Time) *jobLine {
-	line := &jobLine{Queue: q.Name(), Job: j.Number, ID: j.ID, State: j.State.String(), Reason: j.Reason, Age: age(j.Pushed, now)}
-	if name, isSaga := saga.NameOf(q.Name()); isSaga {
-		if s, err := saga.Read(name, j); err == nil {
-			line.Saga, line.State, line.Step = name, s.Status(), s.State.Step
-		}
-	} else if d, differs := reconcile.ReadJob(j.Body); differs && j.State != queue.StateDead {
-		line.State, line.Reason, line.Owner = "difference", string(d.Difference.Kind), d.Owner
-	}
-	if !slices.Contains([]string{"dead", "stuck", "unknown", "difference"}, line.State) {
-		return nil
-	}
-	return line
 }

@@ -1,5 +1,5 @@
 // A chart over time, drawn by uPlot. Its legend shows the values under the pointer, or else the newest ones.
-// With formatX, it is a curve through a few marked points instead.
+// With formatX, it is a curve through a few marked points instead, of which a line marks the present one.
 
 import { $, make, say, update } from "./dom.js";
 import { clock } from "./format.js";
@@ -20,8 +20,11 @@ const logAxis = { splits: (_plot, _axis, min, max) => powersOfTen.filter((n) => 
 
 /** @type {Plot.Scale} */
 const curveScale = { time: false, distr: 3, log: 2, range: (_plot, lowest, highest) => [lowest, highest] };
-/** @param {(x: number) => string} format @returns {Plot.Axis} */
-const curveAxis = (format) => ({ incrs: powersOfTen, splits: (plot) => [...plot.data[0]], filter: (_plot, splits) => splits, values: (_plot, splits) => splits.map(format) });
+/** @param {(x: number) => string} format @param {number} [present] @returns {Plot.Axis} */
+const curveAxis = (format, present) => ({
+  size: 42, incrs: powersOfTen, splits: (plot) => [...plot.data[0]], filter: (_plot, splits) => splits,
+  values: (_plot, splits) => splits.map((x, i) => i === present ? `${format(x)}\npresent size` : format(x)),
+});
 
 /** Returns the CSS variable with the colour of a line or node. @param {number} i */
 export const colorOf = (i) => `--color-${i % 8}`;
@@ -51,7 +54,8 @@ export class Chart {
 
   /**
    * @param {string} id of a figure
-   * @param {{format: (value: number) => string, max?: number, steps?: number[], logarithmic?: boolean, formatX?: (x: number) => string}} axis
+   * @param {{format: (value: number) => string, max?: number, steps?: number[], logarithmic?: boolean, formatX?: (x: number) => string,
+   *   present?: number}} axis
    */
   constructor(id, axis) {
     this.#axis = axis;
@@ -76,7 +80,7 @@ export class Chart {
 
   /** @returns {Plot.Options} */
   #options() {
-    const { format, max, steps, logarithmic, formatX } = this.#axis;
+    const { format, max, steps, logarithmic, formatX, present } = this.#axis;
     const axis = { stroke: resolve("--quiet"), font: "11px system-ui, sans-serif", grid: { stroke: resolve("--line"), width: 1 }, ticks: { show: false } };
     return {
       width: this.#canvas.clientWidth, height, ms: 1, padding: [10, 24, 0, 0],
@@ -87,22 +91,31 @@ export class Chart {
         y: logarithmic ? logScale : { range: (_plot, _lowest, highest) => [0, max ?? Math.max(1, 1.08 * highest)] },
       },
       axes: [
-        { ...axis, size: 28, gap: 8, space: 64, incrs: timeSteps, values: (_plot, times, _axis, _space, step) => times.map((t) => clock(t).slice(0, step < 60000 ? 8 : 5)), ...(formatX && curveAxis(formatX)) },
+        { ...axis, size: 28, gap: 8, space: 64, incrs: timeSteps, values: (_plot, times, _axis, _space, step) => times.map((t) => clock(t).slice(0, step < 60000 ? 8 : 5)), ...(formatX && curveAxis(formatX, present)) },
         { ...axis, size: 62, space: 26, values: (_plot, values) => values.map(format), ...(steps && { incrs: steps }), ...(logarithmic && logAxis) },
       ],
       series: [{}, ...this.#lines.map((line, i) => ({
         stroke: resolve(colorOfLine(line, i)), width: 1.5, dash: line.limit ? [5, 4] : [],
         points: formatX ? { show: true, size: 7 } : { show: false, size: 4, filter: () => isolated(this.#lines[i].values) },
       }))],
-      hooks: { setCursor: [(plot) => this.#drawLegend(plot)], draw: [(plot) => this.#drawLegend(plot)] },
+      hooks: { setCursor: [(plot) => this.#drawLegend(plot)], draw: [(plot) => this.#drawLegend(plot), (plot) => this.#markPresent(plot)] },
     };
   }
 
   /** @param {Plot} plot */
+  #markPresent(plot) {
+    const { present } = this.#axis;
+    if (present === undefined) return;
+    plot.ctx.fillStyle = resolve("--ink")();
+    plot.ctx.fillRect(plot.valToPos(plot.data[0][present], "x", true) - devicePixelRatio / 2, plot.bbox.top, devicePixelRatio, plot.bbox.height);
+  }
+
+  /** @param {Plot} plot */
   #drawLegend(plot) {
-    const at = plot.cursor.idx ?? plot.data[0].length - 1;
+    const at = plot.cursor.idx ?? this.#axis.present ?? plot.data[0].length - 1;
     const time = plot.cursor.idx == null || !plot.data[0][at] ? "" : clock(plot.data[0][at]);
-    say(this.#time, this.#axis.formatX?.(plot.data[0][at]) ?? time);
+    const x = this.#axis.formatX?.(plot.data[0][at]) ?? time;
+    say(this.#time, at === this.#axis.present ? `${x}, the present size` : x);
     update(this.#legend, this.#lines.map((line, i) => {
       const value = line.values[at];
       return make("li", {}, swatch(colorOfLine(line, i)), `${line.label} `, make("b", {}, value == null ? "–" : this.#axis.format(value)));

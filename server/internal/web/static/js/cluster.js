@@ -2,13 +2,18 @@
 
 import { colorOf, swatch } from "./chart.js";
 import { $, make, rows, say, shape, tag, update } from "./dom.js";
+import { drawEvents } from "./events.js";
 import { count, plural, size } from "./format.js";
 import { drawNetwork } from "./network.js";
 
 /** @import { ClusterNode, State } from "./live.js" */
 
-/** @param {ClusterNode} node */
-export const nodeState = (node) => node.down ? tag("down", "down") : tag(node.state, node.state === "up" ? "good" : "warn");
+/** @param {ClusterNode} node @param {State} state */
+export function nodeState(node, state) {
+  if (state.old === "silent" && node.id === state.node) return tag("no answer", "down");
+  if (state.old) return tag(`was ${node.down ? "down" : node.state}`);
+  return node.down ? tag("down", "down") : tag(node.state, node.state === "up" ? "good" : "warn");
+}
 
 /** @param {ClusterNode} node */
 export function nodeMemory(node) {
@@ -17,9 +22,10 @@ export function nodeMemory(node) {
 }
 
 /** @param {ClusterNode} node @param {State} state */
-function nodeRole(node, state) {
+export function nodeRole(node, state) {
   if (node.witness) return tag("witness");
-  return node.id === state.master && !node.down ? tag("master", "good") : "";
+  if (node.id !== state.master || node.down) return "";
+  return state.old ? tag("was master") : tag("master", "good");
 }
 
 /** @param {string} id @param {State["groups"][number]} group @param {Set<string>} down */
@@ -40,7 +46,7 @@ export function draw(state) {
   say($("cluster"), `Cluster ${state.cluster}, as ${state.node} sees it`);
   rows("nodes", state.nodes.map((n) => {
     const reported = [n.redis || "–", n.version, nodeMemory(n), nodeRSS(n), nodeDisk(n), count(n.clients), count(n.lag)].map((text) => n.down ? "–" : text);
-    return [n.id, make("span", {}, nodeState(n), " ", nodeRole(n, state)), n.zone || "–", ...reported, count(n.leads), count(n.replicas)];
+    return [n.id, make("span", {}, nodeState(n, state), " ", nodeRole(n, state)), n.zone || "–", ...reported, count(n.leads), count(n.replicas)];
   }));
   const down = new Set(state.nodes.filter((n) => n.down).map((n) => n.id));
   rows("groups", state.groups.map((g) => [
@@ -49,7 +55,7 @@ export function draw(state) {
   ]));
   $("changes").hidden = state.changes.length === 0;
   update($("moves"), state.changes.map((c) => make("li", {}, `${c.text} `, make("progress", { "aria-label": "progress", max: c.total || 1, value: c.total ? c.done : 0 }))));
-  update($("events"), state.events.map((e) => make("li", {}, make("time", { class: "quiet" }, new Date(e.time).toLocaleString("sv")), e.text)));
+  drawEvents(state);
   update($("notices"), state.notices.map((notice) => make("li", {}, notice)));
   drawNetwork(state.network);
   drawRing(state);

@@ -67,14 +67,42 @@ export function rows(id, all) {
     : make("td", { class: columns[i].className, "data-label": columns[i].textContent }, cell)))));
 }
 
-/** Opens the modal dialog. @param {string} title @param {Node[]} content */
-export function openDialog(title, ...content) {
-  const dialog = /** @type {HTMLDialogElement} */ ($("dialog"));
-  say($("dialog-title"), title);
-  $("dialog-content").replaceChildren(...content);
-  $("dialog-close").onclick = () => dialog.close();
-  dialog.showModal();
-  /** @type {HTMLElement | null} */ (dialog.querySelector("input, textarea"))?.focus();
+/** Turns a button on or off, or all buttons in an element. Unlike a disabled one, it keeps the focus. @param {Element} element @param {boolean} on */
+export const enable = (element, on) => on ? element.removeAttribute("aria-disabled") : element.setAttribute("aria-disabled", "true");
+
+/**
+ * Calls draw. If that removes the focused element, the one with the same name gets the focus, or else the fallback.
+ * @param {Element} within @param {HTMLElement} fallback @param {() => void} draw
+ */
+export function keepFocus(within, fallback, draw) {
+  const focused = within.contains(document.activeElement) ? document.activeElement : null;
+  const selector = `[name="${CSS.escape(focused?.getAttribute("name") ?? "")}"]`;
+  const index = focused ? [...within.querySelectorAll(selector)].indexOf(focused) : -1;
+  draw();
+  if (!focused || focused.checkVisibility()) return;
+  const same = /** @type {HTMLElement | undefined} */ (within.querySelectorAll(selector)[index]);
+  const page = /** @type {HTMLElement} */ ($("pages"));
+  [same, fallback, page].find((element) => element?.checkVisibility())?.focus({ preventScroll: true });
 }
 
-export const closeDialog = () => /** @type {HTMLDialogElement} */ ($("dialog")).close();
+const noticeTime = 15000; // ms
+let noticeTimer = 0;
+
+/** Shows an outcome at the window's edge. An error stays until the next action. @param {unknown} message a text or an error */
+export function notify(message) {
+  clearTimeout(noticeTimer);
+  say($("acted"), message);
+  if (!(message instanceof Error)) noticeTimer = window.setTimeout(() => say($("acted"), ""), noticeTime);
+}
+
+// A button with data-once acts once for a double click, and once for a key that is held down.
+addEventListener("click", (event) => {
+  const target = event.target instanceof Element ? event.target.closest("button") : null;
+  const isRepeated = event.detail > 1 && target?.hasAttribute("data-once");
+  if (!isRepeated && !target?.closest("[aria-disabled=true]")) return;
+  event.preventDefault();
+  event.stopPropagation();
+}, { capture: true });
+addEventListener("keydown", (event) => {
+  if (event.repeat && event.key === "Enter" && event.target instanceof Element && event.target.hasAttribute("data-once")) event.preventDefault();
+}, { capture: true });

@@ -30,10 +30,10 @@ export function drawForecast(forecast) {
   const rules = forecast.rules.length > 1 ? forecast.rules : [];
   const ruleRows = rules.map((r) => row(r.default ? "All other keys" : readable(escaped(fromText(r.prefix))) || "(database 0)", r));
   rows("forecasts", [row("All keys", forecast), ...ruleRows]);
-  say($("forecast-state"), forecast.reason ? `No forecast: ${forecast.reason}` : "Estimated from recent reads");
+  say($("forecast-state"), forecast.reason ? `No forecast: ${forecast.reason}` : "From recent reads: a read counts half after 30 minutes");
   $("forecast-chart").hidden = Boolean(forecast.reason);
   if (forecast.reason) return;
-  chart ??= new Chart("forecast-chart", { format: wholePercent, max: 1, formatX: size });
+  chart ??= new Chart("forecast-chart", { format: wholePercent, max: 1, formatX: size, present: factors.indexOf(1) });
   const values = pointsOf(forecast).map((p) => p?.hit_rate ?? null);
   const hasBounds = forecast.points.some((p) => p.bound);
   chart.draw(factors.map((factor) => factor * forecast.capacity), [{ label: hasBounds ? "bound" : "expected", values, limit: hasBounds }]);

@@ -38,3 +38,6 @@ export function period(ms) {
 
 /** The local time of day. @param {number} ms since the Unix epoch */
 export const clock = (ms) => new Date(ms).toLocaleTimeString("en-GB");
+
+/** The local date and time. @param {number} ms since the Unix epoch */
+export const dateTime = (ms) => new Date(ms).toLocaleString("sv");

@@ -3,17 +3,22 @@
 import { decode, escaped } from "./bytes.js";
 import { make } from "./dom.js";
 import { count, plural } from "./format.js";
+import { Pager } from "./pager.js";
 
 /** @typedef {import("./bytes.js").Encoded & {consumers: number, pending: number, last_delivered: string, lag: number | null}} ConsumerGroup */
 
 const columns = ["Consumers", "Pending", "Lag", "Last delivered"];
 
-/** @param {ConsumerGroup[]} groups @param {number} total */
-export function groupTable(groups, total) {
-  const title = total > groups.length ? `${count(groups.length)} of ${plural(total, "consumer group")}` : "Consumer group";
-  const head = make("tr", {}, make("th", { scope: "col" }, title), ...columns.map((name) => make("th", { scope: "col", class: "number" }, name)));
+const pageSize = 50; // as many as an answer has
+
+/** @param {ConsumerGroup[]} groups @param {number} first @param {number} total @param {(first: number) => void} turn */
+export function groupTable(groups, first, total, turn) {
+  const head = make("tr", {}, make("th", { scope: "col" }, "Consumer group"), ...columns.map((name) => make("th", { scope: "col", class: "number" }, name)));
   const table = make("table", { id: "consumer-groups" }, make("thead", {}, head), make("tbody", {}, ...groups.map(groupRow)));
-  return make("div", { class: "scroll tall", tabindex: 0, role: "region", "aria-label": "Consumer groups" }, table);
+  const end = first + groups.length;
+  const pager = groups.length === total ? "" : new Pager().draw(`${count(first + 1)}–${count(end)} of ${plural(total, "consumer group")}`,
+    first > 0 && (() => turn(first - pageSize)), end < total && (() => turn(end)));
+  return make("div", { class: "stack" }, make("div", { class: "scroll tall", tabindex: 0, role: "region", "aria-label": "Consumer groups" }, table), pager);
 }
 
 /** @param {ConsumerGroup} group */

@@ -1,11 +1,12 @@
 // The keys page: the search and the list. record.js shows the chosen key.
 
 import { escaped, unescaped } from "./bytes.js";
-import { $, control, make, rows, say, tag, update } from "./dom.js";
-import { count, percent, period, plural } from "./format.js";
+import { $, button, control, enable, keepFocus, make, notify, rows, say, tag, update } from "./dom.js";
+import { clock, count, percent, period, plural } from "./format.js";
 import { askForKey } from "./forms.js";
+import { forgetLargest } from "./largest.js";
 import { RecordView } from "./record.js";
-import { link, route, searchFor } from "./route.js";
+import { go, link, route, searchFor } from "./route.js";
 import { Scan } from "./scan.js";
 import { sizeOf } from "./types.js";
 
@@ -16,8 +17,7 @@ const shownPrefixes = 12;
 
 let scan = new Scan({ db: -1, q: "", from: "" });
 let scanning = false;
-/** The start of the previous page, by the address of a page. @type {Map<string, string>} */
-const previous = new Map();
+let showsAllPrefixes = false;
 /** @type {HTMLElement[]} */
 const databases = [];
 const mostDatabases = 1024;
@@ -30,13 +30,13 @@ function offerDatabases(wanted) {
   }
 }
 
+/** @param {URLSearchParams} parameters @returns {Search} */
+export const searchIn = (parameters) => ({ db: Number(parameters.get("db")), q: parameters.get("q") ?? "", from: parameters.get("from") ?? "" });
+
 /** @param {URLSearchParams} parameters @param {AbortSignal} left */
 export function open(parameters, left) {
-  const search = { db: Number(parameters.get("db")), q: parameters.get("q") ?? "", from: parameters.get("from") ?? "" };
-  const key = parameters.get("key"), list = link("keys", search);
+  const search = searchIn(parameters), key = parameters.get("key"), list = link("keys", search);
   offerDatabases(search.db + 1);
-  control("database").value = String(search.db);
-  control("pattern").value = search.q;
   if (list === link("keys", scan.search)) drawList();
   else start(search);
   left.onabort = () => {
@@ -44,25 +44,38 @@ export function open(parameters, left) {
   };
   $("record").hidden = key === null;
   $("back").setAttribute("href", list);
-  if (key !== null) new RecordView({ db: search.db, key: unescaped(key) }, left, (now) => correct(key, now));
+  if (key === null) return;
+  const name = unescaped(key);
+  new RecordView({ db: search.db, key: name }, left, {
+    seen: (now) => correct(search.db, name, now),
+    deleted(outcome) {
+      go(list, { replace: true });
+      $("found").focus({ preventScroll: true });
+      notify(outcome);
+    },
+  });
 }
 
 /** @param {import("./live.js").State} state */
 export function draw(state) {
   offerDatabases(state.memory.databases.length);
   state.memory.databases.forEach((keys, db) => say(databases[db], keys ? `db ${db} (${count(keys)})` : `db ${db}`));
+  drawRows(); // TTLs count down
 }
 
-/** Updates a row without a new scan. @param {string} key escaped @param {Summary | null} now null if it was deleted */
-function correct(key, now) {
-  const row = scan.keys.find((k) => k.name === unescaped(key));
-  if (row) Object.assign(row, { type: now?.type ?? "none", size: now?.size, ttl_ms: now?.ttl_ms });
-  if (now) drawList();
-  else location.replace(link("keys", scan.search));
+/** @param {number} db @param {string} name @param {Summary | null} now null if the key does not exist */
+function correct(db, name, now) {
+  if (!now) forgetLargest(db, name);
+  if (db !== scan.search.db) return;
+  scan.correct(name, now);
+  drawList();
 }
 
 /** @param {Search} search */
 function start(search) {
+  control("database").value = String(search.db);
+  control("pattern").value = search.q;
+  showsAllPrefixes = false;
   scan = new Scan(search);
   advance();
 }
@@ -85,48 +98,71 @@ async function advance() {
   if (failure) say($("found"), failure);
 }
 
-function drawList() {
-  const { search, keys, matches, skipped, scanned } = scan, chosen = route().parameters.get("key");
-  rows("keys", keys.map((k) => {
+function drawRows() {
+  const chosen = route().parameters.get("key"), now = Date.now();
+  keepFocus($("keys"), $("key-scroll"), () => rows("keys", scan.keys.map((k) => {
     const key = escaped(k.name);
     if (k.type === "none") return [make("s", { class: "code quiet" }, key), tag("gone"), "–", "–"];
-    return [make("a", { class: "code", href: link("keys", { ...search, key }), "aria-current": String(key === chosen) }, key || "(empty name)"), tag(k.type, k.type), sizeOf(k), period(k.ttl_ms)];
-  }));
-  const range = keys.length ? `${count(skipped + 1)}–${count(skipped + keys.length)} of ${plural(matches, "key")}` : "No keys";
-  say($("found"), scanned === 1 ? range : `${range} in the ${percent(scanned)} of the cluster scanned so far${scanning ? " …" : ""}`);
-  $("scan-more").hidden = scanning || scanned === 1;
-  control("previous-keys").disabled = !search.from;
-  control("next-keys").disabled = scanning || skipped + keys.length >= matches;
-  drawPrefixes();
+    const name = make("a", { class: "code", href: link("keys", { ...scan.search, key }), "aria-current": String(key === chosen) }, key || "(empty name)");
+    const ttl = k.deadline && k.deadline <= now ? tag("ended") : period(k.deadline && k.deadline - now);
+    return [name, tag(k.type, k.type), sizeOf(k), ttl];
+  })));
+}
+
+function drawList() {
+  const { search, existing, matches, skipped, scanned, begun } = scan;
+  drawRows();
+  const none = matches ? `None of ${plural(matches, "key")}` : "No keys";
+  const range = existing ? `${count(skipped + 1)}–${count(skipped + existing)} of ${plural(matches, "key")}` : none;
+  say($("found"), scanned === 1 ? `${range} at ${clock(begun)}` : `${range} in the ${percent(scanned)} of the cluster scanned so far${scanning ? " …" : ""}`);
+  keepFocus($("key-list"), $("found"), () => {
+    $("scan-more").hidden = scanning || scanned === 1;
+    drawPrefixes();
+  });
+  enable($("previous-keys"), !scanning && search.from !== "");
+  enable($("next-keys"), !scanning && skipped + existing < matches);
 }
 
 function drawPrefixes() {
   const { db, q } = scan.search, wildcards = q.replace(/^[^*]*/, "").replace(/\*+$/, "");
-  const longer = wildcards ? [] : [...scan.prefixes].slice(0, shownPrefixes);
-  const links = longer.map(([prefix, keys]) => make("a", { href: link("keys", { db, q: searchFor(escaped(prefix)) }) },
+  const all = wildcards ? [] : [...scan.prefixes].filter(([, keys]) => keys > 0);
+  const shown = showsAllPrefixes ? all : all.slice(0, shownPrefixes);
+  /** @type {HTMLElement[]} */
+  const links = shown.map(([prefix, keys]) => make("a", { href: link("keys", { db, q: searchFor(escaped(prefix)) }) },
     make("span", { class: "code" }, escaped(prefix)), make("span", { class: "quiet" }, ` (${count(keys)}${scan.approximate || scan.scanned < 1 ? "+" : ""})`)));
   const parent = q.replace(/[^:]*:?\**$/, "");
   if (q) links.unshift(make("a", { href: link("keys", { db, q: parent }) }, `↑ ${parent || "All keys"}`));
+  if (shown.length < all.length) links.push(button(plural(all.length - shown.length, "more prefix", "more prefixes"), showAllPrefixes, { class: "link" }));
+  else if (scan.approximate && !wildcards) links.push(make("span", { class: "quiet" }, "There may be more prefixes: type the start of one."));
   update($("prefixes"), links);
+}
+
+function showAllPrefixes() {
+  showsAllPrefixes = true;
+  drawList();
 }
 
 /** @param {Event} event */
 function submit(event) {
   event.preventDefault();
-  start({ db: Number(control("database").value), q: control("pattern").value, from: "" });
-  location.assign(link("keys", scan.search));
+  const search = { db: Number(control("database").value), q: control("pattern").value, from: "" };
+  const address = link("keys", search);
+  if (address === link("keys", scan.search)) start(search);
+  else go(address);
+  control("database").value = String(scan.search.db); // the user may have stayed
 }
 
+/** @param {string} from bytes */
+const turn = (from) => go(link("keys", { ...scan.search, from: escaped(from) }));
+
 offerDatabases(16);
-$("search").onsubmit = $("database").onchange = submit;
+$("search").onsubmit = submit;
+$("database").onchange = submit;
 $("scan-more").onclick = advance;
-$("previous-keys").onclick = () => location.assign(link("keys", { ...scan.search, from: previous.get(link("keys", scan.search)) ?? "" }));
-$("next-keys").onclick = () => {
-  const next = link("keys", { ...scan.search, from: escaped(`${scan.keys.at(-1)?.name}\0`) });
-  previous.set(next, scan.search.from);
-  location.assign(next);
-};
+$("previous-keys").onclick = () => turn(scan.previous);
+$("next-keys").onclick = () => turn(`${scan.keys.at(-1)?.name}\0`);
 $("new-key").onclick = () => askForKey(scan.search.db, (key) => {
   start(scan.search);
-  location.assign(link("keys", { ...scan.search, key: escaped(key) }));
+  go(link("keys", { ...scan.search, key: escaped(key) }));
+  notify(`Created 1 key: ${escaped(key)}`);
 });

@@ -2,7 +2,7 @@
 
 import { ask } from "./api.js";
 import { decode, escaped } from "./bytes.js";
-import { $, control, make, rows, say, tag } from "./dom.js";
+import { $, enable, make, rows, say, tag } from "./dom.js";
 import { clock, percent, period, size } from "./format.js";
 import { link } from "./route.js";
 
@@ -10,18 +10,26 @@ import { link } from "./route.js";
 
 const shown = 20; // as many as a part has
 
+/** @type {LargeKey[]} */
+let keys = [];
+
+/** Removes a key that no longer exists. @param {number} db @param {import("./bytes.js").Bytes} name */
+export function forgetLargest(db, name) {
+  keys = keys.filter((large) => large.db !== db || decode(large) !== name);
+  rows("largest", keys.map(keyRow));
+}
+
 /** The scan ends when the page is left. @param {AbortSignal} left */
 export async function findLargest(left) {
-  control("find-largest").disabled = true;
+  enable($("find-largest"), false);
   say($("largest-state"), "Scanning …");
   await scan(left).catch((e) => say($("largest-state"), e));
-  control("find-largest").disabled = false;
+  enable($("find-largest"), true);
 }
 
 /** @param {AbortSignal} left */
 async function scan(left) {
-  /** @type {LargeKey[]} */
-  let keys = [];
+  keys = [];
   let cursor = "";
   do {
     /** @type {{keys: LargeKey[], next: string, scanned: number}} */

@@ -3,7 +3,7 @@
 import { ask, poll } from "./api.js";
 import { Chart } from "./chart.js";
 import { $, say } from "./dom.js";
-import { count, latency, percent, size, sum } from "./format.js";
+import { clock, count, latency, percent, size, sum } from "./format.js";
 
 /**
  * @typedef {{time: number, requests: Record<string, number>, p50_us?: number, p99_us?: number, hits: number, misses: number,
@@ -40,8 +40,19 @@ export function followLoad(minutes, left) {
   });
 }
 
+const maxRateAge = 20000; // ms; samples come every 5 s
+let ratesTime = 0;
+
+/** A node takes no samples while it cannot ask the cluster. @param {number} now by the node's clock */
+export function drawRateAge(now) {
+  const isOld = ratesTime > 0 && now - ratesTime > maxRateAge;
+  for (const part of document.querySelectorAll(".tiles .rate, .charts")) part.classList.toggle("old", isOld);
+  for (const label of document.querySelectorAll(".tiles .period")) label.textContent = isOld ? `at ${clock(ratesTime)}` : "last 5 s";
+}
+
 /** @param {Sample} sample */
 function drawRates(sample) {
+  ratesTime = sample.time;
   const hits = hitRate(sample);
   say($("rate"), count(sum(Object.values(sample.requests))));
   say($("p99"), sample.p99_us ? latency(sample.p99_us) : "–");

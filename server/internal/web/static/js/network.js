@@ -19,6 +19,6 @@ export function drawNetwork({ summary, nodes, links }) {
   update($("link-columns"), [make("th", { scope: "col" }, "From \\ to"), ...nodes.map((to) => make("th", { scope: "col", class: "number" }, to))]);
   update($("link-rows"), nodes.map((from) => make("tr", {}, make("th", { scope: "row" }, from),
     ...nodes.map((to) => make("td", { class: "number" }, cell(links.find((l) => l.from === from && l.to === to)))))));
-  const cuts = links.filter((l) => l.error).slice(0, nodes.length);
+  const cuts = links.filter((l) => l.error);
   update($("cuts"), cuts.map((l) => make("li", {}, `${l.from} to ${l.to}: ${l.error}`)));
 }

@@ -2,13 +2,14 @@
 
 import { ask, poll } from "./api.js";
 import { decode, escaped, fromText } from "./bytes.js";
-import { nodeDisk, nodeMemory, nodeRSS, nodeState } from "./cluster.js";
+import { nodeDisk, nodeMemory, nodeRole, nodeRSS, nodeState } from "./cluster.js";
 import { $, bar, control, make, rows, say, tag, update } from "./dom.js";
 import { drawForecast } from "./forecast.js";
 import { clock, count, latency, percent, period, plural, size, sum } from "./format.js";
 import { findLargest } from "./largest.js";
-import { followLoad, hitRate } from "./load.js";
-import { link, readable, searchFor, splitDatabase } from "./route.js";
+import { drawRateAge, followLoad, hitRate } from "./load.js";
+import { go, link, readable, searchFor, splitDatabase } from "./route.js";
+import { viewer } from "./session.js";
 
 /** @import { ClusterNode, Rule, State } from "./live.js" */
 /** @typedef {{key?: string, key_base64?: string}} NativeKey */
@@ -21,17 +22,22 @@ export function open(parameters, left) {
   const range = control("range");
   range.value = parameters.get("minutes") ?? "";
   range.value ||= "60";
-  range.onchange = () => location.assign(link("overview", { minutes: range.value }));
+  range.onchange = () => go(link("overview", { minutes: range.value }));
   followLoad(Number(range.value), left);
   poll(left, loadHotKeys);
   $("find-largest").onclick = () => findLargest(left);
 }
 
 /** @param {State} state */
-export function draw({ nodes, master, memory, forecast, slow, archive }) {
-  update($("node-cards"), nodes.map((n) => nodeCard(n, master)));
+export function draw(state) {
+  const { nodes, memory, forecast, slow, archive, notices } = state;
+  say($("about"), `${purposeOf(memory)} ${masterOf(state)}`);
+  $("notes").hidden = notices.length === 0;
+  update($("note-list"), notices.map((notice) => make("li", {}, notice)));
+  update($("node-cards"), nodes.map((n) => nodeCard(n, state)));
+  drawRateAge(state.old ? Infinity : state.time);
   say($("memory"), size(memory.bytes));
-  say($("capacity"), `${percent(memory.bytes / (memory.capacity || 1))} of ${size(memory.capacity)}`);
+  say($("capacity"), `${percent(memory.bytes / (memory.capacity || 1))} of ${size(memory.capacity)}, one copy`);
   update($("memory-bar"), [bar(memory.bytes, memory.capacity)]);
   say($("key-count"), count(sum(memory.databases)));
   say($("database-count"), `in ${plural(memory.databases.filter(Boolean).length, "database")}`);
@@ -44,12 +50,26 @@ export function draw({ nodes, master, memory, forecast, slow, archive }) {
   rows("slowest", slow.map((r) => [`${r.front} ${r.operation}`, keysOfSlow(r), clock(r.time), r.node, ...[r.total_us, r.waiting_us, r.log_us, r.applying_us].map(latency)]));
 }
 
-/** @param {ClusterNode} node @param {string} master */
-function nodeCard(node, master) {
-  const card = make("li", {}, make("b", {}, node.id), nodeState(node));
-  if (node.id === master && !node.down) card.append(tag("master", "good"), make("span", { class: "code" }, node.redis));
-  if (node.witness) card.append(tag("witness"));
-  const usage = `records ${nodeMemory(node)} · RSS ${nodeRSS(node)} · disk ${nodeDisk(node)}`;
+/** @param {State["memory"]} memory */
+function purposeOf({ rules }) {
+  const policy = rules.find((r) => r.default)?.evict ?? "";
+  const exceptions = rules.some((r) => r.evict !== policy) ? " Rules set other policies for some prefixes." : "";
+  if (policy === "noeviction") return `This cluster evicts nothing: when it is full, it refuses writes.${exceptions}`;
+  if (policy.startsWith("allkeys")) return `This cluster is a cache: when it is full, it evicts keys by ${policy}.${exceptions}`;
+  return `When this cluster is full, it evicts ${policy.includes("allstrings") ? "strings" : "keys with a TTL"} by ${policy}.${exceptions}`;
+}
+
+/** @param {State} state */
+function masterOf({ standalone, master, nodes }) {
+  if (!standalone) return "It has no master: in cluster mode, Redis clients write at any node.";
+  return nodes.some((n) => n.id === master && !n.down) ? "" : "It has no master now. An election needs a majority of the nodes.";
+}
+
+/** @param {ClusterNode} node @param {State} state */
+function nodeCard(node, state) {
+  const card = make("li", {}, make("b", {}, node.id), nodeState(node, state), nodeRole(node, state));
+  if (node.id === state.master && !node.down) card.append(make("span", { class: "code" }, node.redis));
+  const usage = `records with overhead ${nodeMemory(node)} · RSS ${nodeRSS(node)} · disk ${nodeDisk(node)}`;
   card.append(make("span", { class: "quiet" }, node.down ? "does not answer" : usage));
   return card;
 }
@@ -103,9 +123,9 @@ function compressionTag({ compress, bytes, saved }) {
 /** Only administrators get an answer, since names of keys can be secrets. */
 async function loadHotKeys() {
   /** @type {{keys: (NativeKey & {reads_per_s: number, writes_per_s: number, nodes: {node: string}[]})[], slow: typeof slowKeys} | null} */
-  const hot = await ask("debug/hotkeys", {}).catch(() => null);
+  const hot = viewer?.admin ? await ask("debug/hotkeys", {}).catch(() => null) : null;
   $("hot").hidden = !hot?.keys.length;
-  if (!hot) return 60000;
+  if (!hot) return 10000;
   slowKeys = hot.slow;
   rows("hottest", hot.keys.map((k) => [keyLink(k), k.nodes.map((n) => n.node).join(", "), count(k.reads_per_s), count(k.writes_per_s)]));
   return 2000;
