@@ -2,6 +2,7 @@ package browser
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/client"
 	launcher "github.com/ringraft/ringraft/integration/testkit/cluster"
 )
 
@@ -23,14 +25,16 @@ func TestMain(m *testing.M) {
 
 // cluster is three running nodes. Nobody starts a killed one again.
 type cluster struct {
-	nodes []*launcher.Node
-	admin []string // addresses
+	nodes  []*launcher.Node
+	admin  []string // addresses
+	client *client.Client
+	login  string // the command AUTH, once there are users
 }
 
-// start starts a cluster, and waits until it serves.
-func start(t *testing.T) *cluster {
+// start starts a cluster with a --resp-mode, and waits until it serves.
+func start(t *testing.T, mode string) *cluster {
 	t.Helper()
-	nodes, err := launcher.Nodes(launcher.Program(t), t.TempDir(), launcher.OwnHost(), 3, "--resp-mode", "standalone")
+	nodes, err := launcher.Nodes(launcher.Program(t), t.TempDir(), launcher.OwnHost(), 3, "--resp-mode", mode)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,6 +56,11 @@ func start(t *testing.T) *cluster {
 	for i := range nodes {
 		eventually(t, "the node is ready", func() error { return c.ready(i) })
 	}
+	c.client, err = client.New(t.Context(), client.Config{Endpoints: []string{nodes[0].Native}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.client.Close() })
 	return c
 }
 
@@ -70,9 +79,31 @@ func (c *cluster) ready(node int) error {
 // url returns the dashboard of a node.
 func (c *cluster) url(node int) string { return "http://" + c.admin[node] + "/" }
 
-// say sends commands to the first node, as a Redis client does, and waits for their answers.
-func (c *cluster) say(t *testing.T, commands ...string) {
+// listenBeside opens another port on the host of the dashboards.
+func (c *cluster) listenBeside(t *testing.T) net.Listener {
 	t.Helper()
+	host, _, _ := net.SplitHostPort(c.admin[0])
+	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+// has fails the test unless a line of the reply to a command is want.
+func (c *cluster) has(t *testing.T, db int, command, want string) {
+	t.Helper()
+	if got := c.say(t, fmt.Sprint("SELECT ", db), command); !strings.Contains(got, "\n"+want+"\r") {
+		t.Errorf("%s: %.200q, want %q", command, got, want)
+	}
+}
+
+// say sends commands to the first node, as a Redis client does, and returns their replies.
+func (c *cluster) say(t *testing.T, commands ...string) string {
+	t.Helper()
+	if c.login != "" {
+		commands = append([]string{c.login}, commands...)
+	}
 	conn, err := net.Dial("tcp", c.nodes[0].RESP)
 	if err != nil {
 		t.Fatal(err)
@@ -81,9 +112,11 @@ func (c *cluster) say(t *testing.T, commands ...string) {
 	if _, err := io.WriteString(conn, strings.Join(commands, "\r\n")+"\r\nQUIT\r\n"); err != nil {
 		t.Fatal(err)
 	}
-	if said, err := io.ReadAll(conn); err != nil || strings.Contains("\n"+string(said), "\n-") {
+	said, err := io.ReadAll(conn)
+	if err != nil || strings.Contains("\n"+string(said), "\n-") {
 		t.Fatalf("%q: %s, %v", commands, said, err)
 	}
+	return string(said)
 }
 
 // call runs a command of the program.

@@ -14,18 +14,35 @@ const markup = "<img/src=x>"
 // TestTheDashboard uses each page. All steps share one cluster and one tab, since these take longest to start.
 func TestTheDashboard(t *testing.T) {
 	browser, axe := open(t), readAxe(t)
-	c := start(t)
+	c := start(t, "standalone")
 	seed(t, c)
 	p := browser.open(c.url(0)+"#/keys?db=2&key=greeting", axe)
 	p.sees("#record textarea", "hello")
-	for _, step := range []struct {
-		name string
-		run  func(*page, *cluster)
-	}{
-		{"key list", listKeys}, {"strings", editStrings}, {"collections", editCollections}, {"queues", pauseQueue},
-		{"overview", readOverview}, {"forecast", readForecast}, {"consumer groups", readGroups}, {"cluster", loseNodes},
-	} {
-		if !t.Run(step.name, func(t *testing.T) { p.t = t; step.run(p, c) }) {
+	runSteps(t, p, c, []step{
+		{"key list", listKeys}, {"strings", editStrings}, {"collections", editCollections},
+		{"drafts", keepDraft}, {"conflicts", meetAnothersChange}, {"forms", keepForms}, {"merged members", mergeMembers},
+		{"queues", pauseQueue}, {"job body", readJob}, {"double clicks", actOnce}, {"pages of jobs", pageJobs}, {"pages of queues", pageQueues},
+		{"place", keepPlace}, {"counts", followCounts},
+		{"overview", readOverview}, {"forecast", readForecast}, {"consumer groups", readGroups}, {"large streams", pageStream},
+		{"events", pageEvents},
+		{"too many viewers", refuseViewer}, {"lost nodes", loseNodes},
+	})
+}
+
+// step begins where the one before has ended.
+type step struct {
+	name string
+	run  func(*page, *cluster)
+}
+
+func runSteps(t *testing.T, p *page, c *cluster, steps []step) {
+	for _, s := range steps {
+		passed := t.Run(s.name, func(t *testing.T) {
+			p.t = t
+			defer p.pictureOfFailure()
+			s.run(p, c)
+		})
+		if !passed {
 			return
 		}
 	}
@@ -52,6 +69,10 @@ func readForecast(p *page, c *cluster) {
 	c.say(p.t, "MGET"+strings.Repeat(" user:001 user:002 user:003 user:none", 400))
 	p.sees("#forecasts", "user: 75% 75% 75% 75%")
 	p.sees("#forecast-chart", "expected")
+	p.sees("#forecast-chart time", "the present size")
+	p.sees("#about", "This cluster is a cache")
+	c.call(p.t, "cluster", "config", "set", "durability", "os")
+	p.sees("#notes", "not a power cut")
 	p.look("forecast")
 }
 
@@ -79,6 +100,8 @@ func editStrings(p *page, c *cluster) {
 	p.sees("#record textarea", "00 0d 0a fe")
 	p.fill("#record textarea", "5c 78 34 31 0d") // looks like an escape
 	p.press("#record", "Save")
+	p.sees("#record .outcome", "Saved")
+	p.fill("#record select", "Escaped")
 	p.sees("#record textarea", `\x5cx41\x0d`)
 	p.press("#record", "Set TTL")
 	p.fill("dialog input", "864000")
@@ -91,8 +114,11 @@ func editStrings(p *page, c *cluster) {
 	c.say(p.t, "SELECT 2", "APPEND large !")
 	p.press("#record", "Save this page")
 	p.sees("#record .error", "has changed")
+	p.sees("#record textarea", "end!")
+	c.say(p.t, "SELECT 2", "APPEND large ?")
 	p.press("#record", "Delete key")
 	p.sees("#keys", "large gone")
+	p.await(`questions.at(-1).includes("anyway")`)
 }
 
 func editCollections(p *page, _ *cluster) {
@@ -130,20 +156,26 @@ func editCollections(p *page, _ *cluster) {
 	}
 }
 
-func pauseQueue(p *page, _ *cluster) {
-	p.press("header", "Queues")
-	p.sees("#jobs", "welcome-7 mail dead")
-	p.sees("#outboxes", "orders")
-	p.press("#queues", "Pause")
-	p.sees("#queues :focus", "Resume")
-	p.look("queues")
-}
-
 func readGroups(p *page, _ *cluster) {
 	p.press("#largest", "events")
 	p.sees("#consumer-groups", markup+" 0 0 1 0-0")
 	p.look("stream")
 	p.press("header", "Overview")
+}
+
+func pageStream(p *page, c *cluster) {
+	commands := []string{"SELECT 3", "XADD wide 1" + strings.Repeat(" field value", 100) + " last one"}
+	for i := range 51 {
+		commands = append(commands, fmt.Sprintf("XGROUP CREATE wide g%02d 0", i))
+	}
+	c.say(p.t, commands...)
+	p.visit("#/keys?db=3&key=wide")
+	p.press("#record", "Next")
+	p.sees("#consumer-groups", "g50")
+	p.press("#elements", "and 1 more field")
+	p.press("#elements", "one")
+	p.sees("dialog textarea", "one")
+	p.press("dialog", "Close")
 }
 
 func readOverview(p *page, c *cluster) {
@@ -152,6 +184,8 @@ func readOverview(p *page, c *cluster) {
 	p.press("header", "Overview")
 	p.sees("#node-cards", "up master 127.")
 	p.sees("#node-cards", "MiB · disk")
+	p.sees("#about", "evicts nothing")
+	p.sees(".tiles", "Hit rate last 5 s")
 	p.press("#overview-page", "Scan all keys")
 	p.sees("#largest tbody tr", "events 3 stream")
 	p.sees("#rules", "user: allkeys-lru")
@@ -164,19 +198,4 @@ func readOverview(p *page, c *cluster) {
 	p.must(err)
 	p.must(chromedp.Do(p.ctx, chromedp.MouseEvent("mouseMoved", at[0], at[1])))
 	p.sees("#memory-chart time", ":")
-}
-
-func loseNodes(p *page, c *cluster) {
-	c.nodes[2].Kill()
-	p.sees("#node-cards li:has(.down)", "n3")
-	p.press("header", "Cluster")
-	p.sees("#nodes", "n3 down")
-	p.sees("#problems", "n3")
-	p.sees("#summary.degraded", "n3")
-	p.sees("#network-summary", "6 links between 3 nodes: 2 cut")
-	p.sees("#link-rows tr:first-child td:last-child", "cut")
-	p.sees("#cuts", "n1 to n3: ")
-	p.look("cluster")
-	c.nodes[0].Kill()
-	p.sees("#summary", "no connection")
 }

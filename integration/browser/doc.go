@@ -1,3 +1,3 @@
-// Package browser has only tests: they look at the dashboard of a cluster of ringraft processes in headless Chromium, as somebody on
+// Package browser has only tests: they look at the dashboard of a cluster of ringraft processes in Chromium, as somebody on
 // call would. It knows the product by its command line and its ports only.
 package browser

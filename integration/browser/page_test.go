@@ -9,11 +9,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
+	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
 
@@ -26,7 +28,7 @@ type browser struct {
 }
 
 // open starts Chromium, or skips the test if there is none.
-func open(t *testing.T) *browser {
+func open(t *testing.T, more ...chromedp.ExecAllocatorOption) *browser {
 	t.Helper()
 	var program string
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
@@ -44,7 +46,7 @@ func open(t *testing.T) *browser {
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // Chromium does not start as root with it
 	}
-	ctx, stop := chromedp.NewExecAllocator(t.Context(), options...)
+	ctx, stop := chromedp.NewExecAllocator(t.Context(), append(options, more...)...)
 	t.Cleanup(stop)
 	ctx, end := chromedp.NewContext(ctx)
 	t.Cleanup(end)
@@ -69,10 +71,59 @@ func (b *browser) open(url, axe string) *page {
 	p := &page{t: b.t, ctx: b.ctx}
 	go p.hear(chromedp.Console(b.ctx)) // ends with ctx
 	p.emulate("light", 1440)
-	p.must(chromedp.Do(p.ctx, chromedp.Navigate(url)))
-	p.run(axe)
-	p.run(`window.confirm = () => true; window.one = (s) => document.querySelector(s); window.all = (s) => [...document.querySelectorAll(s)]`)
+	for _, script := range []string{axe, helpers} {
+		_, err := chromedp.Call(p.ctx, cdppage.AddScriptToEvaluateOnNewDocument, cdppage.AddScriptToEvaluateOnNewDocumentParams{Source: script})
+		p.must(err)
+	}
+	p.load(url)
 	return p
+}
+
+// helpers are in each document. The page's questions are noted, and get the value of answer.
+const helpers = `
+	window.questions = [];
+	window.answer = true;
+	window.confirm = (question) => { questions.push(question); return answer; };
+	window.one = (s) => document.querySelector(s);
+	window.all = (s) => [...document.querySelectorAll(s)];`
+
+// load opens a new document.
+func (p *page) load(url string) {
+	p.t.Helper()
+	p.must(chromedp.Do(p.ctx, chromedp.Navigate("about:blank"), chromedp.Navigate(url)))
+}
+
+func (p *page) reload() {
+	p.t.Helper()
+	p.must(chromedp.Do(p.ctx, chromedp.Reload()))
+}
+
+// visit changes the address within the document.
+func (p *page) visit(address string) {
+	p.t.Helper()
+	script := fmt.Sprintf(`new Promise((done) => { addEventListener("hashchange", () => done(true), {once: true}); location.hash = %q; })`, address)
+	_, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](script, chromedp.EvalAwaitPromise))
+	p.must(err)
+}
+
+func (p *page) text(expression string) string {
+	p.t.Helper()
+	text, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](expression))
+	p.must(err)
+	return text
+}
+
+// doubleClick waits between its two clicks until the first one has had its effect, and the buttons take clicks again.
+func (p *page) doubleClick(selector string, awaitEffect func()) {
+	p.t.Helper()
+	usable := `!one("#work tbody[aria-disabled]")`
+	p.await(usable)
+	at, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]float64](fmt.Sprintf(`{ const box = one(%q).getBoundingClientRect(); [box.x + 10, box.y + 10] }`, selector)))
+	p.must(err)
+	p.must(chromedp.Do(p.ctx, chromedp.MouseClickXY(at[0], at[1])))
+	awaitEffect()
+	p.await(usable)
+	p.must(chromedp.Do(p.ctx, chromedp.MouseClickXY(at[0], at[1], chromedp.ClickCount(2))))
 }
 
 func (p *page) must(err error) {
@@ -94,13 +145,16 @@ func (p *page) emulate(theme string, width int64) {
 	p.must(errors.Join(err, chromedp.Do(p.ctx, chromedp.EmulateViewport(width, 900))))
 }
 
+// provoked matches the failed requests that tests cause.
+var provoked = regexp.MustCompile(`status of (401|403|404|409|503)|net::ERR_(CONNECTION|INCOMPLETE|EMPTY)`)
+
 // hear notes errors in the console.
 func (p *page) hear(messages iter.Seq2[chromedp.ConsoleMessage, error]) {
 	for m, err := range messages {
 		if err != nil {
 			return
 		}
-		if m.Type == "error" && !strings.Contains(m.String(), "409 (Conflict)") || m.IsException() { // tests provoke conflicts
+		if m.Type == "error" && !provoked.MatchString(m.String()) || m.IsException() {
 			p.mu.Lock()
 			p.errors = append(p.errors, m.String())
 			p.mu.Unlock()
@@ -135,14 +189,14 @@ func (p *page) sees(selector, text string) {
 // press uses the link or button with a text, by keyboard.
 func (p *page) press(within, text string) {
 	p.t.Helper()
-	p.await(fmt.Sprintf(`all(%q).some((e) => e.textContent === %q && (e.focus(), e === document.activeElement))`, within+" :is(a, button)", text))
+	p.await(fmt.Sprintf(`all(%q).some((e) => e.textContent === %q && !e.closest("[aria-disabled]") && (e.focus(), e === document.activeElement))`, within+" :is(a, button)", text))
 	p.must(chromedp.Do(p.ctx, chromedp.KeyEvent("\r")))
 }
 
 func (p *page) fill(selector, value string) {
 	p.t.Helper()
 	p.await(fmt.Sprintf(`one(%q)?.checkVisibility()`, selector))
-	p.run(fmt.Sprintf(`one(%[1]q).value = %[2]q; one(%[1]q).dispatchEvent(new Event("change"))`, selector, value))
+	p.run(fmt.Sprintf(`one(%[1]q).value = %[2]q; for (const kind of ["input", "change"]) one(%[1]q).dispatchEvent(new Event(kind))`, selector, value))
 }
 
 // look checks both themes and both widths. For pictures it checks all four combinations.
@@ -192,6 +246,12 @@ func (p *page) check(state string) {
 	}
 	if *pictures != "" {
 		p.picture(filepath.Join(*pictures, p.name+"-"+state+".png"))
+	}
+}
+
+func (p *page) pictureOfFailure() {
+	if p.t.Failed() && *pictures != "" {
+		p.picture(filepath.Join(*pictures, "failure.png"))
 	}
 }
 
