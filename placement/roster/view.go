@@ -1,7 +1,10 @@
 package roster
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha1"
+	"fmt"
 	"maps"
 )
 
@@ -104,4 +107,18 @@ func (v *View) addClaims(claims []Claim) {
 			v.Leaders[c.Group] = Leader{Node: c.Node, Term: c.Term}
 		}
 	}
+}
+
+// RunID returns Redis's run_id of a node's process. It is "" if that node has never answered.
+func (r *Roster) RunID(node string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	card := &r.own
+	if node != r.cfg.Self {
+		card = cmp.Or(r.peers[node], new(peer)).card
+	}
+	if card == nil {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha1.Sum(fmt.Append(nil, node, " ", card.Start)))
 }

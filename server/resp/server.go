@@ -292,6 +292,7 @@ func (s *Server) connectAdmin() {
 	cfg := &s.cfg
 	s.admin = admin.NewServer(admin.Config{
 		Node: cfg.Node, Cluster: cfg.Cluster, Version: cfg.Version, Standalone: cfg.Standalone,
+		RunID: cfg.Node.Roster().RunID(cfg.Node.ID()),
 		Users: cfg.Users, Requests: cfg.Requests, Places: cfg.Places, Settings: cfg.Settings, KeepAlive: cfg.KeepAlive, Priority: cfg.Priority,
 		Catalog: s.catalog, Stats: &s.stats, Broker: s.hub, Tracked: s.tracked, CountKeys: s.handlers.RecentCounts,
 		Clients: s.adminClients, Connections: s.Clients, Census: &s.census, Memory: cfg.Memory,

@@ -50,6 +50,7 @@ type Config struct {
 	Node       Node
 	Cluster    *caller.Caller
 	Version    string
+	RunID      string // of this process
 	Standalone bool
 	KeepAlive  *stream.KeepAlive
 	Priority   *priority.Setting

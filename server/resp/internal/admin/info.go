@@ -89,9 +89,17 @@ func infoServer(c *Client) ([]string, error) {
 		"redis_version:" + script.RedisVersion, "redis_mode:" + c.Mode().Name, "ringraft_version:" + c.Server.Version,
 		"ringraft_node:" + c.Server.Node.ID(), "os:" + runtime.GOOS + " " + runtime.GOARCH, "arch_bits:" + strconv.Itoa(strconv.IntSize),
 		"server_time_usec:" + strconv.FormatInt(c.Server.Cluster.Now().UnixMicro(), 10),
-		"process_id:" + strconv.Itoa(os.Getpid()), "run_id:" + topology.Port{Node: c.Server.Node.ID(), Index: c.Session.PortIndex}.ID(), "tcp_port:" + port,
+		"process_id:" + strconv.Itoa(os.Getpid()), "run_id:" + c.runID(), "tcp_port:" + port,
 		numberLine("uptime_in_seconds", uptime), numberLine("uptime_in_days", uptime/86400), "availability_zone:" + c.Server.Zone(),
 	}, nil
+}
+
+// runID differs between the ports of a range, since clients take each for a server.
+func (c *Client) runID() string {
+	if c.Session.PortIndex == 0 {
+		return c.Server.RunID
+	}
+	return topology.Port{Node: c.Server.RunID, Index: c.Session.PortIndex}.ID()
 }
 
 func infoProcessor(*Client) ([]string, error) {
@@ -190,7 +198,7 @@ func infoPersistence(c *Client) ([]string, error) {
 	}
 	lines := append([]string{loading, "async_loading:0", aof, written}, c.Server.saves.info()...)
 	lines = append(lines, numberLine("rdb_last_save_time", c.Server.lastSaved().Unix()))
-	if c.Server.SavesEachWrite() {
+	if c.Server.SavesEachWrite() && c.Server.Dump == nil { // with a dump, 0 would tell a backup job that the file is current
 		lines = append(lines, "rdb_changes_since_last_save:0")
 	}
 	return lines, nil
