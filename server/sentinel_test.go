@@ -130,6 +130,9 @@ func TestAllSentinelsNameTheNodeThatLeads(t *testing.T) {
 		says(first.Sentinel(), "SENTINEL replicas mymaster", replica.Redis())
 		says(replica.Redis(), "ROLE", "slave $9 "+strings.Replace(first.Redis(), ":", " :", 1)+" $9 connected")
 		says(replica.Redis(), "HELLO", "role $7 replica")
+		runID := replica.shard.Front().Roster().RunID(replica.cfg.ID)
+		says(replica.Redis(), "INFO server", "run_id:"+runID+" ")
+		says(first.Sentinel(), "SENTINEL replicas mymaster", "runid $40 "+runID+" ")
 	}
 
 	t.Log("a transfer moves the master")

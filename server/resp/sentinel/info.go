@@ -42,7 +42,7 @@ func (s *Server) serverInfo() []string {
 		field("redis_mode", "sentinel"),
 		field("arch_bits", strconv.IntSize),
 		field("process_id", os.Getpid()),
-		field("run_id", Instance{Node: s.cfg.Node}.runID()),
+		field("run_id", Instance{Node: s.cfg.Node}.sentinelID()),
 		field("tcp_port", port),
 		field("uptime_in_seconds", int64(uptime/time.Second)),
 		field("uptime_in_days", int64(uptime/(24*time.Hour))),

@@ -19,7 +19,7 @@ func (s *Server) sentinel(client *session, q request, r *wire.Reply) error {
 		s.masters(s.reportForMonitor(), r)
 		return nil
 	case "myid":
-		r.Text(Instance{Node: s.cfg.Node}.runID())
+		r.Text(Instance{Node: s.cfg.Node}.sentinelID())
 		return nil
 	case "get-master-addr-by-name", "get-primary-addr-by-name":
 		if len(q.args) == 1 && !slices.Contains(s.cfg.Names, q.args[0]) {
@@ -137,20 +137,24 @@ func (s *Server) sentinels(r *wire.Reply) error {
 	v := s.report(s.cfg.View())
 	r.Array(len(v.Sentinels))
 	for _, other := range v.Sentinels {
-		v.describe(r, other.runID(), "sentinel", other)
+		v.describe(r, other.sentinelID(), "sentinel", other)
 	}
 	return nil
 }
 
 // describe adds the entry of an instance. Predis reads the first five fields by their position.
 func (v report) describe(r *wire.Reply, name, flags string, i Instance, more ...string) {
+	runID := v.RunIDs[i.Node]
+	if flags == "sentinel" {
+		runID = i.sentinelID()
+	}
 	if i.Down {
 		flags = "s_down," + flags + ",disconnected"
 		more = append(more, "s-down-time", milliseconds(v.downTime(i))) // rueidis looks for this field, and not at the flags
 	}
 	host, port := i.hostPort()
 	r.Dict(5 + len(more)/2)
-	r.Texts("name", name, "ip", host, "port", port, "runid", i.runID(), "flags", flags)
+	r.Texts("name", name, "ip", host, "port", port, "runid", runID, "flags", flags)
 	r.Texts(more...)
 }
 

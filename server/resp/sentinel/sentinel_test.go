@@ -232,7 +232,7 @@ func TestChangesAreAnnouncedOnce(t *testing.T) {
 	}{
 		{new(View), ""}, {ledBy("a"), ""}, {new(View), ""}, {ledBy("a"), ""}, {new(View), ""},
 		{ledBy("b"), "+sdown master cache a 6379;+switch-master cache a 6379 b 6379;"},
-		{back, "+sentinel sentinel " + back.Sentinels[0].runID() + " c 26379 @ cache b 6379;"}, {back, ""},
+		{back, "+sentinel sentinel " + back.Sentinels[0].sentinelID() + " c 26379 @ cache b 6379;"}, {back, ""},
 		{new(View), ""}, {new(View), "disconnect;"}, {new(View), ""}, {new(View), "disconnect;"},
 		{withReplica(false), "+slave slave a:6379 a 6379 @ cache b 6379;"}, {withReplica(false), ""},
 		{withReplica(true), "+sdown slave a:6379 a 6379 @ cache b 6379;"}, {withReplica(true), ""},

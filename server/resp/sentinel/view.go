@@ -24,14 +24,15 @@ const (
 
 // View is the cluster as this node sees it.
 type View struct {
-	Master     Instance        // with its address for Redis clients; zero if this node reaches none
-	Epoch      uint64          // grows with each election
-	Silence    time.Duration   // since the master's last heartbeat
-	Quorum     int             // how many nodes elect a master
-	Sentinels  []Instance      // the others
-	Replicas   []Instance      // with their addresses for Redis clients
-	Priorities map[string]int  // of the replicas, by node
-	Changed    <-chan struct{} // closed after an election; may be nil
+	Master     Instance          // with its address for Redis clients; zero if this node reaches none
+	Epoch      uint64            // grows with each election
+	Silence    time.Duration     // since the master's last heartbeat
+	Quorum     int               // how many nodes elect a master
+	Sentinels  []Instance        // the others
+	Replicas   []Instance        // with their addresses for Redis clients
+	Priorities map[string]int    // of the replicas, by node
+	RunIDs     map[string]string // as in INFO of the master and the replicas, by node
+	Changed    <-chan struct{}   // closed after an election; may be nil
 }
 
 // Instance is a node at one of its ports.
@@ -43,13 +44,8 @@ type Instance struct {
 
 func (v View) hasMaster() bool { return v.Master.Address != "" }
 
-// runID is the same as in INFO of the node's port for Redis.
-func (i Instance) runID() string {
-	if i.Node == "" {
-		return ""
-	}
-	return script.SHA(i.Node)
-}
+// sentinelID outlasts restarts, as that of Redis Sentinel does.
+func (i Instance) sentinelID() string { return script.SHA(i.Node) }
 
 // hostPort has Redis's words for an address that is not known.
 func (i Instance) hostPort() (host, port string) {
@@ -135,7 +131,7 @@ func (w *watcher) note(v View, now time.Time) {
 	}
 	for _, other := range v.Sentinels {
 		if !other.Down && !slices.Contains(w.last.Sentinels, other) {
-			w.announce("+sentinel", "sentinel "+other.runID(), other, v)
+			w.announce("+sentinel", "sentinel "+other.sentinelID(), other, v)
 		}
 	}
 	w.noteReplicas(v)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
@@ -10,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
+	"github.com/ringraft/ringraft/server/transfer/headroom"
 )
 
 // Some frameworks send INFO for each page. So the memory of the process is sampled, as in Redis, and no sample stops other goroutines.
@@ -58,7 +60,7 @@ func sampleMemory() memorySample {
 	metrics.Read(classes)
 	bytes := func(class int) int64 { return int64(classes[class].Value.Uint64()) }
 	return memorySample{
-		machine: sizing.Machine(os.DirFS("/")), mapped: bytes(total), resident: bytes(total) - bytes(released),
+		machine: sizing.Machine(os.DirFS("/")), mapped: bytes(total), resident: cmp.Or(headroom.Resident(), bytes(total)-bytes(released)),
 		allocated: bytes(objects), heapActive: bytes(objects) + bytes(unused), heapResident: bytes(objects) + bytes(unused) + bytes(free),
 	}
 }
