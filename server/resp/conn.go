@@ -75,7 +75,7 @@ type conn struct {
 func newConn(p *port, accepted net.Conn) *conn {
 	s := p.server
 	id := s.lastID.Add(1)
-	s.stats.Accepted.Add(1)
+	p.figures.Stats.Accepted.Add(1)
 	c := &conn{server: s, port: p, socket: stream.NewSocket(accepted), samples: s.cfg.Requests.Samples()}
 	c.origin = origin.NewConn(c.socket)
 	c.ctx, c.stop = context.WithCancel(origin.With(s.ctx, c.originOfWrites()))
@@ -84,7 +84,8 @@ func newConn(p *port, accepted net.Conn) *conn {
 	limit := session.NewTimeLimit(c.ctx, s.cfg.CommandTimeout, c.closeIfGone)
 	limit.Waiting = &s.waitingCommands
 	c.session = session.New(id, account, limit, s.cfg.Users.Visitor(c.clientOrigin()), p.defaults)
-	c.session.Census = &s.census
+	c.session.Census = p.figures.Census
+	c.session.Stats = p.figures.Stats
 	c.failover = s.failover.NewClient(c.session, c.Drain)
 	c.router = router{port: p, session: c.session}
 	c.subscriptions.memory.Account = account
@@ -93,7 +94,7 @@ func newConn(p *port, accepted net.Conn) *conn {
 	c.writer.Account = account
 	c.writer.Needed = c.startWriter
 	c.replies = pipeline.NewReplies(pipeline.RepliesConfig{
-		Writer: c.writer, Account: account, Pieces: &s.pieces, Sent: &s.stats.Output, Limit: s.cfg.MaxUnsent, HangsUpOn: c.failover.HangsUpOn,
+		Writer: c.writer, Account: account, Pieces: &s.pieces, Sent: &p.figures.Stats.Output, Limit: s.cfg.MaxUnsent, HangsUpOn: c.failover.HangsUpOn,
 	})
 	c.deliveries = s.deliveries.NewLedger(c.acknowledged, c.writer.Signal)
 	c.pipeline = s.front.NewPipeline(sender{c}, c.session, c.replies, c.deliveries)
@@ -101,7 +102,7 @@ func newConn(p *port, accepted net.Conn) *conn {
 	c.input.init(c)
 	c.lender.init(c)
 	c.admin = admin.Client{
-		Server: s.admin, Session: c.session, Socket: accepted,
+		Server: s.admin, Figures: p.figures, Session: c.session, Socket: accepted,
 		Unsent: c.unsent, LastActive: c.input.lastActive, RestartIdle: c.input.restartIdle, Close: c.Close,
 	}
 	account.Watch(c.activity)
@@ -282,7 +283,7 @@ func (c *conn) evict(reason string) {
 	if c.server.evictions.Allow() {
 		c.log().Warn("connection closed to free memory; check this client, or raise --client-memory", "reason", reason)
 	}
-	c.server.stats.EvictedClients.Add(1)
+	c.port.figures.Stats.EvictedClients.Add(1)
 	c.cutOff(reason)
 }
 

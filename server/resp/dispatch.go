@@ -276,7 +276,7 @@ func (c *conn) runLocal(q command.Request, serve handler) {
 	}
 	ended := c.server.admin.Uptime()
 	took := c.session.Stopwatch.Lap(q.Begun, ended)
-	c.server.stats.Count(q.Usage, &stats.Outcome{Failure: err, Took: took, Share: took})
+	c.session.Stats.Count(q.Usage, &stats.Outcome{Failure: err, Took: took, Share: took})
 	c.admin.Record(&q, nil, c.input.Size+len(r.B), stats.Alone(took))
 	r.Memory.Set(0)
 	c.addLocalReply(r.B)

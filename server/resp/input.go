@@ -49,7 +49,7 @@ func (in *input) init(c *conn) {
 	in.active = c.session.Since
 	in.drained = make(chan struct{})
 	in.Reader.Reader = stream.Reader{
-		Src: c.server.stats.CountInput(c.origin), Arm: in.beforeWait, Waiting: in.batchContinues, Memory: budget.Part{Account: c.session.Account},
+		Src: c.session.Stats.CountInput(c.origin), Arm: in.beforeWait, Waiting: in.batchContinues, Memory: budget.Part{Account: c.session.Account},
 		Claim: c.claimOfInput, Batches: true,
 	}
 }

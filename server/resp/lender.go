@@ -175,7 +175,7 @@ func (l *lender) takeCommands() (simple bool) {
 // read leaves the end of the stream to the goroutine. The loop reports it as a hang-up.
 func (l *lender) read(p []byte) int {
 	n := l.conn.socket.ReadNow(p)
-	l.conn.server.stats.Input.Add(int64(n))
+	l.conn.session.Stats.Input.Add(int64(n))
 	l.reads++
 	l.lastRead = time.Now()
 	if n > 0 {

@@ -70,7 +70,7 @@ func (c *conn) claimPlace(q command.Request) error {
 // losePlace ends the connection after the present command. Otherwise it would keep a place that counts for no user.
 func (c *conn) losePlace() {
 	if !c.place.lost {
-		c.server.stats.Rejected.Add(1)
+		c.session.Stats.Rejected.Add(1)
 	}
 	c.place.lost = true
 	c.session.Closing = true

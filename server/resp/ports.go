@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/server/resp/internal/admin"
 	"github.com/ringraft/ringraft/server/resp/internal/failover"
 	"github.com/ringraft/ringraft/server/resp/internal/keyevents"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
@@ -31,6 +32,7 @@ type port struct {
 	defaults  session.Defaults
 	accept    stream.Acceptor // without a listener if the port is closed
 	keyEvents *keyevents.Notifier
+	figures   *admin.Figures // its own in a range, and otherwise those of the node
 
 	building sync.Mutex // held while the next view is made
 	latest   atomic.Pointer[topology.View]
@@ -40,14 +42,14 @@ type port struct {
 type ports []*port
 
 func newPort(s *Server, listener net.Listener, defaults session.Defaults) *port {
-	p := &port{server: s, defaults: defaults}
+	p := &port{server: s, defaults: defaults, figures: &s.figures}
 	p.accept.Listener = listener
 	p.accept.Places = s.cfg.Places
 	p.accept.Logger = s.cfg.Logger
 	p.accept.New = func(conn net.Conn) stream.Served { return newConn(p, conn) }
 	p.accept.Overflow = p.admitAdmin
 	p.accept.Refuse = func(conn net.Conn) {
-		s.stats.Rejected.Add(1)
+		p.figures.Stats.Rejected.Add(1)
 		// If it fails, the client is gone.
 		_, _ = conn.Write([]byte("-" + errMaxClients + "\r\n"))
 	}
@@ -65,6 +67,9 @@ func (s *Server) connectPorts(defaults session.Defaults) {
 	for index, listener := range s.cfg.ClusterListeners {
 		defaults.PortIndex = index
 		p := newPort(s, listener, defaults)
+		if len(s.cfg.ClusterListeners) > 1 {
+			p.figures = &admin.Figures{Stats: s.stats.NewPort(), Census: &session.Census{Node: &s.census}, Connections: p.accept.Len, Groups: p.groups}
+		}
 		p.keyEvents = keyevents.ForClusterPort(s.ctx, events, keyevents.Member{Port: p.name(), View: p.view, Proposed: s.cfg.Node.Proposed})
 		s.cluster = append(s.cluster, p)
 	}
@@ -102,6 +107,20 @@ func (all ports) conns() (list []*conn) {
 }
 
 func (p *port) inRange() bool { return p.defaults.ClusterPort && len(p.server.cluster) > 1 }
+
+// groups returns those whose replicas on this node have the port.
+func (p *port) groups() []uint64 { return p.view().Hosted() }
+
+// allFigures returns those of the node, and of each port of a range.
+func (s *Server) allFigures() []*admin.Figures {
+	all := []*admin.Figures{&s.figures}
+	for _, p := range s.cluster {
+		if p.inRange() {
+			all = append(all, p.figures)
+		}
+	}
+	return all
+}
 
 func (p *port) name() topology.Port {
 	return topology.Port{Node: p.server.cfg.Node.ID(), Cluster: p.defaults.ClusterPort, Index: p.defaults.PortIndex}

@@ -170,6 +170,7 @@ type Server struct {
 	admin      *admin.Server
 	stats      stats.Counters
 	census     session.Census
+	figures    admin.Figures // of the whole node
 	handlers   *handlers.Server
 	watcher    session.Watcher
 	queues     *waiting.Queues
@@ -220,6 +221,7 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 	s.serving, s.hurry = context.WithCancel(s.ctx)
 	s.loops = eventloop.NewPool(runtime.GOMAXPROCS(0))
 	s.stats.Refusals.Report = s.logRefusal
+	s.figures = admin.Figures{Stats: &s.stats, Census: &s.census, Connections: s.Clients}
 	s.connectPeers()
 	s.connectPipelines()
 	s.connectForwarding()
@@ -294,8 +296,8 @@ func (s *Server) connectAdmin() {
 		Node: cfg.Node, Cluster: cfg.Cluster, Version: cfg.Version, Standalone: cfg.Standalone,
 		RunID: cfg.Node.Roster().RunID(cfg.Node.ID()),
 		Users: cfg.Users, Requests: cfg.Requests, Places: cfg.Places, Settings: cfg.Settings, KeepAlive: cfg.KeepAlive, Priority: cfg.Priority,
-		Catalog: s.catalog, Stats: &s.stats, Broker: s.hub, Tracked: s.tracked, CountKeys: s.handlers.RecentCounts,
-		Clients: s.adminClients, Connections: s.Clients, Census: &s.census, Memory: cfg.Memory,
+		Catalog: s.catalog, Broker: s.hub, Tracked: s.tracked, CountKeys: s.handlers.RecentCounts,
+		Clients: s.adminClients, Memory: cfg.Memory,
 		StatusOf: s.statusOf, Replication: s.roles.info,
 		Dump: cfg.RedisServer.Dump, ACLFile: cfg.RedisServer.ACLFile, Directives: cfg.RedisServer.Directives, AllChannels: cfg.RedisServer.AllChannels,
 		Logger: cfg.Logger, Background: s.inBackground,
@@ -364,7 +366,7 @@ func (s *Server) maintain(ctx context.Context) {
 		s.closeStrangers()
 		s.deliveries.WatchNodes()
 		s.hub.Maintain()
-		s.admin.SampleStats(s.cfg.Observer.Statuses(ctx, []string{s.cfg.Node.ID()}))
+		s.admin.SampleStats(s.allFigures(), s.cfg.Observer.Statuses(ctx, []string{s.cfg.Node.ID()}))
 	}
 }
 

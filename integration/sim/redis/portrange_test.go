@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -219,6 +221,43 @@ func TestSimEachPortInARangeHasTheEventsOfItsGroup(t *testing.T) {
 			if got := fmt.Sprint(c.pushes(c.conns[port])); got != events {
 				t.Errorf("%s sent %s, want %s", port, got, events)
 			}
+		}
+	})
+}
+
+func TestSimThePortsOfARangeAddUpToTheirNode(t *testing.T) {
+	onClusterPorts(t, 3, 3, withRange(op.RedisHash, 4), func(t *testing.T, c *portCluster) {
+		for group := uint64(1); group <= 3; group++ {
+			key, master := c.keyIn(group), c.portOf(c.Leader(group), group)
+			for range group {
+				c.want(master, "SET "+key+" value ; EVAL redis.call('get',KEYS[1]) 1 "+key, "+OK", "$-1")
+			}
+			c.want(master, "SET {"+key+"}:brief value PX 1", "+OK")
+		}
+		time.Sleep(5 * time.Second)
+		figure := func(conn *redisconn.Conn, field string) int {
+			match := regexp.MustCompile(`\n` + field + `(\d+)`).FindStringSubmatch(conn.Must(t, "INFO", "all"))
+			if match == nil {
+				return 0
+			}
+			number, _ := strconv.Atoi(match[1]) // it has only digits
+			return number
+		}
+		for _, field := range []string{"used_memory:", "maxmemory:", "expired_keys:", "keyspace_hits:", "cmdstat_set:calls=", "cmdstat_get:calls="} {
+			inPorts, inNodes := 0, 0
+			for node := range c.Nodes {
+				inNodes += figure(c.fronts.dial(node), field)
+				for group := uint64(1); group <= 3; group++ {
+					inPorts += figure(c.conns[c.portOf(node, group)], field)
+				}
+			}
+			if inPorts != inNodes || inNodes == 0 {
+				t.Errorf("%s is %d at all ports, and %d at all nodes", field, inPorts, inNodes)
+			}
+		}
+		port := c.conns[c.portOf("n1", 1)]
+		if clients, resident := figure(port, "connected_clients:"), figure(port, "used_memory_rss:"); clients != 1 || resident != 0 {
+			t.Errorf("a port has %d clients and an RSS of %d; want 1, and none", clients, resident)
 		}
 	})
 }

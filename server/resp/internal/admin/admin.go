@@ -60,14 +60,11 @@ type Config struct {
 	Places   *stream.Places
 	Settings SettingStore
 	Catalog  *command.Catalog
-	Stats    *stats.Counters
 	Broker   *pubsub.Broker
 	Tracked  *tracking.Table
-	Census   *session.Census
 	Memory   *budget.Budget // for clients; may be nil
 
 	Clients     func() []*Client
-	Connections func() int // their number
 	CountKeys   func(*session.Session) (keyspace.Counts, error)
 	StatusOf    func(ctx context.Context, node string) clusterop.NodeStatus
 	Replication func(*session.Session) []string // the lines of INFO replication
@@ -142,6 +139,7 @@ func (c *Client) Mode() Mode {
 // Client is a connection as these commands see it. Any goroutine may call its functions.
 type Client struct {
 	Server  *Server
+	Figures *Figures // of its port
 	Session *session.Session
 	Socket  net.Conn
 

@@ -28,7 +28,7 @@ func ConfigCommands() []Subcommand {
 			Tips: "request_policy:all_nodes response_policy:all_succeeded", Serve: configRewrite},
 		{Name: "resetstat", Arity: 2, Summary: "Sets this node's counters to zero.",
 			Tips: "request_policy:all_nodes response_policy:all_succeeded", Serve: func(c *Client, _ command.Request, r *wire.Reply) error {
-				c.Server.resetStats()
+				c.resetStats()
 				r.OK()
 				return nil
 			}},

@@ -15,7 +15,6 @@ import (
 	"github.com/ringraft/ringraft/internal/redis/number"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
-	"github.com/ringraft/ringraft/server/resp/internal/stats"
 	"github.com/ringraft/ringraft/server/resp/internal/topology"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 	"github.com/ringraft/ringraft/server/resp/script"
@@ -34,7 +33,7 @@ func infoSections() []section {
 		{"Persistence", false, infoPersistence}, {"Stats", false, infoStats}, {"Replication", false, infoReplication},
 		{"CPU", false, infoProcessor},
 		{"Commandstats", true, infoCommands},
-		{"Errorstats", false, func(c *Client) ([]string, error) { return c.Server.Stats.Errors.Lines(), nil }},
+		{"Errorstats", false, func(c *Client) ([]string, error) { return c.Figures.Stats.Errors.Lines(), nil }},
 		{"Latencystats", true, infoLatencies}, {"Cluster", false, infoCluster}, {"Keyspace", false, infoKeyspace},
 	}
 }
@@ -68,6 +67,9 @@ func Info(c *Client, q command.Request, r *wire.Reply) error {
 		lines, err := section.lines(c)
 		if err != nil {
 			continue
+		}
+		if c.Figures.isPort() {
+			lines = slices.DeleteFunc(lines, isOfProcess)
 		}
 		if text.Len() > 0 {
 			text.WriteString("\r\n")
@@ -108,9 +110,9 @@ func infoProcessor(*Client) ([]string, error) {
 }
 
 func infoClients(c *Client) ([]string, error) {
-	census := c.Server.Census
+	census := c.Figures.Census
 	return []string{
-		numberLine("connected_clients", c.Server.Connections()),
+		numberLine("connected_clients", c.Figures.Connections()),
 		numberLine("maxclients", c.Server.Places.Limit()), numberLine("blocked_clients", census.Blocked.Load()),
 		numberLine("tracking_clients", c.Server.Tracked.Size()),
 		numberLine("pubsub_clients", census.Subscribing.Load()), numberLine("watching_clients", census.Watching.Load()),
@@ -122,7 +124,7 @@ func infoClients(c *Client) ([]string, error) {
 func infoMemory(c *Client) ([]string, error) {
 	used, limit := c.recordMemory()
 	m := c.Server.memory.recent()
-	peak := c.Server.Stats.NoteMemory(used)
+	peak := c.Figures.Stats.NoteMemory(used)
 	if own := c.quotaUse(); own.Quota > 0 {
 		used = own.Bytes
 		limit = min(limit, own.Quota, c.tenantRule().MaxBytes)
@@ -172,7 +174,7 @@ func human(bytes int64) string {
 	return fmt.Sprintf("%.2f%c", n, units[0])
 }
 
-// replicasHere returns the status of this node's replicas, without the meta group.
+// replicasHere returns the status of the replicas that the client's port covers, without the meta group.
 func (c *Client) replicasHere() []clusterop.ReplicaStatus {
 	if c.Server.Node.Starting() != nil {
 		return nil
@@ -180,7 +182,7 @@ func (c *Client) replicasHere() []clusterop.ReplicaStatus {
 	ctx, cancel := c.Session.Time.Usual()
 	defer cancel()
 	status := c.Server.StatusOf(ctx, c.Server.Node.ID())
-	return slices.DeleteFunc(status.Replicas, func(r clusterop.ReplicaStatus) bool { return r.Group == 0 })
+	return slices.DeleteFunc(status.Replicas, func(r clusterop.ReplicaStatus) bool { return r.Group == 0 || !c.Figures.covers(r.Group) })
 }
 
 func infoPersistence(c *Client) ([]string, error) {
@@ -206,11 +208,11 @@ func infoPersistence(c *Client) ([]string, error) {
 
 func infoStats(c *Client) ([]string, error) {
 	removed := c.removals()
-	counters := c.Server.Stats
+	counters := c.Figures.Stats
 	rates := counters.Rates()
 	return []string{
-		numberLine("total_connections_received", c.Server.Stats.Accepted.Load()),
-		numberLine("total_commands_processed", c.Server.commandsProcessed()),
+		numberLine("total_connections_received", c.Figures.Stats.Accepted.Load()),
+		numberLine("total_commands_processed", c.Server.commandsProcessed(c.Figures)),
 		fmt.Sprintf("instantaneous_ops_per_sec:%.0f", rates.Commands),
 		numberLine("total_net_input_bytes", counters.Input.Load()),
 		numberLine("total_net_output_bytes", counters.Output.Load()),
@@ -221,40 +223,18 @@ func infoStats(c *Client) ([]string, error) {
 		"total_forks:0", "latest_fork_usec:0",
 		numberLine("expired_keys", removed.Expired), numberLine("evicted_keys", removed.Evicted),
 		numberLine("keyspace_hits", counters.Hits()), numberLine("keyspace_misses", counters.Misses()),
-		numberLine("total_error_replies", c.Server.Stats.Errors.Total.Load()),
+		numberLine("total_error_replies", c.Figures.Stats.Errors.Total.Load()),
 		numberLine("ringraft_limit_refusals", counters.Refusals.Total.Load()),
 		numberLine("pubsub_channels", c.Server.Broker.Size(pubsub.ChannelTopic)), numberLine("pubsub_patterns", c.Server.Broker.Size(pubsub.PatternTopic)),
 		numberLine("pubsubshard_channels", c.Server.Broker.Size(pubsub.ShardTopic)),
 	}, nil
 }
 
-func (s *Server) commandsProcessed() (total int64) {
-	for _, cmd := range s.Catalog.Sorted {
-		total += cmd.Usage.CallsSinceReset()
-	}
-	return total
-}
-
-// SampleStats feeds the rates and the peak of memory. statuses has that of this node.
-func (s *Server) SampleStats(statuses []clusterop.NodeStatus) {
-	s.Stats.Sample(s.commandsProcessed())
-	s.Stats.Removals.Total(stats.WholeNode, s.readRemovals) // a replica may leave before the next INFO
-	var used int64
-	for _, node := range statuses {
-		for _, r := range node.Replicas {
-			if r.Group != 0 {
-				used += r.Bytes
-			}
-		}
-	}
-	s.Stats.NoteMemory(used)
-}
-
 // infoCommands shows each command that was called.
 func infoCommands(c *Client) ([]string, error) {
 	var lines []string
 	for _, cmd := range c.Server.Catalog.Sorted {
-		u := cmd.Usage.SinceReset()
+		u := c.Figures.usageOf(cmd)
 		calls, rejected, micros := u.AllCalls(), u.Rejected.Load(), u.Share().Microseconds()
 		if calls+rejected > 0 {
 			lines = append(lines, fmt.Sprintf("cmdstat_%s:calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
@@ -267,21 +247,12 @@ func infoCommands(c *Client) ([]string, error) {
 func infoLatencies(c *Client) ([]string, error) {
 	var lines []string
 	for _, cmd := range c.Server.Catalog.Sorted {
-		if u := cmd.Usage.SinceReset(); u.Timed() > 0 {
+		if u := c.Figures.usageOf(cmd); u.Timed() > 0 {
 			lines = append(lines, fmt.Sprintf("latency_percentiles_usec_%s:p50=%d.000,p99=%d.000,p99.9=%d.000",
 				cmd.Name, u.Percentile(50), u.Percentile(99), u.Percentile(99.9)))
 		}
 	}
 	return lines, nil
-}
-
-// resetStats is CONFIG RESETSTAT.
-func (s *Server) resetStats() {
-	s.Stats.Reset()
-	s.resetRemovals()
-	for _, cmd := range s.Catalog.Sorted {
-		cmd.Usage.Reset()
-	}
 }
 
 func infoReplication(c *Client) ([]string, error) { return c.Server.Replication(c.Session), nil }

@@ -37,7 +37,7 @@ func latencyHistogram(c *Client, q command.Request, r *wire.Reply) error {
 	var all [][]bucket
 	for _, cmd := range c.Server.Catalog.Sorted {
 		wanted := len(q.Args) == 1 || slices.ContainsFunc(q.Args[1:], func(a []byte) bool { return strings.EqualFold(string(a), cmd.Name) })
-		if buckets := histogram(cmd.Usage.SinceReset()); wanted && buckets != nil {
+		if buckets := histogram(c.Figures.usageOf(cmd)); wanted && buckets != nil {
 			names, all = append(names, cmd.Name), append(all, buckets)
 		}
 	}

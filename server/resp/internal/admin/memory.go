@@ -73,6 +73,9 @@ type recordLimit struct {
 
 // recordMemory returns the bytes of this node's records, and their limit. It needs the node's whole status only if that has changed.
 func (c *Client) recordMemory() (used, limit int64) {
+	if c.Figures.isPort() {
+		return c.portMemory()
+	}
 	s := c.Server
 	epoch := s.Cluster.Map().Epoch
 	if known := s.limit.Load(); known != nil && known.epoch == epoch && s.Node.Starting() == nil {
@@ -93,6 +96,21 @@ func (c *Client) recordMemory() (used, limit int64) {
 	}
 	s.limit.Store(current)
 	return used, current.bytes
+}
+
+// portMemory is recordMemory for one port of a range.
+func (c *Client) portMemory() (used, limit int64) {
+	if c.Server.Node.Starting() != nil {
+		return 0, 0
+	}
+	own := c.Server.Cluster.Map().WithoutLoans()
+	for _, g := range c.Server.Node.RecordUseOf(nil).Groups {
+		if c.Figures.covers(g.Group) {
+			used += g.Committed + g.Pending
+			limit += own.MaxBytesOf(g.Group)
+		}
+	}
+	return used, limit
 }
 
 // MemoryPurge returns the free memory of the process to the system, unless that has just happened.

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"maps"
+
 	"github.com/ringraft/ringraft/internal/memory/sizing"
 	"github.com/ringraft/ringraft/internal/redis/database"
 	"github.com/ringraft/ringraft/server/resp/internal/stats"
@@ -12,20 +14,28 @@ func (c *Client) removals() sizing.Removals {
 	if c.tenantRule().MaxBytes > 0 {
 		scope, _ = c.tenantDatabase()
 	}
-	return c.Server.Stats.Removals.Total(scope, c.Server.readRemovals)
+	return c.Figures.Stats.Removals.Total(scope, c.Server.removalsReader(c.Figures))
 }
 
-func (s *Server) resetRemovals() {
+func (c *Client) resetRemovals() {
 	scopes := []int{stats.WholeNode}
-	for _, r := range s.Cluster.Map().Rules {
+	for _, r := range c.Server.Cluster.Map().Rules {
 		if db, rest := database.Split([]byte(r.Prefix)); len(rest) == 0 {
 			scopes = append(scopes, db)
 		}
 	}
-	s.Stats.Removals.Reset(scopes, s.readRemovals)
+	c.Figures.Stats.Removals.Reset(scopes, c.Server.removalsReader(c.Figures))
 }
 
-// readRemovals is a stats.ReadRemovals.
+// removalsReader reads the groups that some figures cover.
+func (s *Server) removalsReader(f *Figures) stats.ReadRemovals {
+	return func(scope int) map[uint64]sizing.Removals {
+		byGroup := s.readRemovals(scope)
+		maps.DeleteFunc(byGroup, func(group uint64, _ sizing.Removals) bool { return !f.covers(group) })
+		return byGroup
+	}
+}
+
 func (s *Server) readRemovals(scope int) map[uint64]sizing.Removals {
 	if s.Node.Starting() != nil {
 		return nil

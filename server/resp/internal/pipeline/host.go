@@ -108,7 +108,7 @@ func (j *hostedJob) commit(ctx context.Context) (answer jobAnswer) {
 		return jobAnswer{Unknown: err.Is(op.ErrUnknownOutcome)}
 	}
 	for _, u := range j.units[:done] {
-		u.scriptCalls.Count()
+		j.front.Stats.CountScripts(u.scriptCalls)
 	}
 	answer.Results = j.receipt[len(j.Receipt.Header()):]
 	answer.Stages = stagesOf(seen)

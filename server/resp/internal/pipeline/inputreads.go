@@ -198,6 +198,6 @@ func (in *inputReads) count(answered []BurstRead, took time.Duration) {
 		if took > 0 {
 			outcome.BurstBegun = time.Now().Add(-took * time.Duration(outcome.Burst) / time.Duration(len(answered)))
 		}
-		in.front.Stats.Count(cmd.Usage, &outcome)
+		in.session.Stats.Count(cmd.Usage, &outcome)
 	}
 }

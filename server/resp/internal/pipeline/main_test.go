@@ -17,8 +17,6 @@ import (
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/net/stream"
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/clusterop"
-	"github.com/ringraft/ringraft/internal/sys/striped"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/delivery"
 	"github.com/ringraft/ringraft/server/resp/internal/exec"
@@ -155,7 +153,7 @@ func (c *testConn) WillRead(command.Request)                      {}
 func (c *testConn) Receivers(context.Context, bool, []byte) int64 { return 0 }
 func (c *testConn) Uptime() time.Duration                         { return 0 }
 
-func (c *testConn) Record(*command.Request, []command.Request, time.Duration, int, clusterop.Stages) {
+func (c *testConn) Record(*command.Request, []command.Request, int, stats.Timing) {
 }
 
 type idleWriter struct{}
@@ -165,7 +163,7 @@ func (idleWriter) Signal() {}
 
 func newTestReplies() *Replies {
 	return NewReplies(RepliesConfig{
-		Writer: idleWriter{}, Pieces: new(stream.Pieces), Sent: new(striped.Counter), Limit: 64 << 20, HangsUpOn: func(error) bool { return false },
+		Writer: idleWriter{}, Pieces: new(stream.Pieces), Sent: new(stats.Total), Limit: 64 << 20, HangsUpOn: func(error) bool { return false },
 	})
 }
 
@@ -180,6 +178,7 @@ func drain(q *Replies) string {
 func (r *rig) connect(user *access.User) *testConn {
 	limit := session.NewTimeLimit(r.t.Context(), 5*time.Second, func() {})
 	s := session.New(1, budget.New(1<<30).Open(nil), limit, user, session.Defaults{Level: op.Fresh})
+	s.Stats = r.front.Stats
 	c := new(testConn)
 	c.Pipeline = r.front.NewPipeline(c, s, newTestReplies(), r.front.Deliveries.NewLedger(func() int { return -1 }, func() {}))
 	return c

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/memory/budget"
 	"github.com/ringraft/ringraft/internal/net/stream"
-	"github.com/ringraft/ringraft/internal/sys/striped"
+	"github.com/ringraft/ringraft/server/resp/internal/stats"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
@@ -21,8 +21,8 @@ type RepliesConfig struct {
 	Writer  Writer
 	Account *budget.Account
 	Pieces  *stream.Pieces
-	Sent    *striped.Counter // counts bytes
-	Limit   int              // with more unsent bytes, no further command runs
+	Sent    *stats.Total // counts bytes
+	Limit   int          // with more unsent bytes, no further command runs
 	// HangsUpOn reports whether the client gets a closed connection in place of an error.
 	HangsUpOn func(error) bool
 }

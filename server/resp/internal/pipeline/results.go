@@ -97,8 +97,8 @@ func (p *Pipeline) count(u *unit, took, share time.Duration) {
 	if u.Spec != nil {
 		counts = u.Usage
 	}
-	p.front.Stats.Count(counts, &stats.Outcome{Reads: u.reads, Failure: wire.FailureOf(u.reply), Rejected: u.refused, Took: took, Share: share})
-	u.scriptCalls.Count()
+	p.session.Stats.Count(counts, &stats.Outcome{Reads: u.reads, Failure: wire.FailureOf(u.reply), Rejected: u.refused, Took: took, Share: share})
+	p.session.Stats.CountScripts(u.scriptCalls)
 }
 
 func (p *Pipeline) endTransaction(u *unit) {
@@ -110,7 +110,7 @@ func (p *Pipeline) endTransaction(u *unit) {
 			if failure, failed := u.transaction.Failures[i]; failed {
 				outcome.Failure = failure
 			}
-			p.front.Stats.Count(u.transaction.Commands[i].Usage, &outcome)
+			p.session.Stats.Count(u.transaction.Commands[i].Usage, &outcome)
 		}
 	}
 	mayHaveRun := ran || failed != nil && strings.HasPrefix(failed.Error(), "UNKNOWN")

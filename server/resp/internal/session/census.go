@@ -10,6 +10,8 @@ import (
 // its connection ends.
 type Census struct {
 	Blocked, Subscribing, Watching atomic.Int64
+
+	Node *Census // if this one is that of a port, and a part of the node's
 }
 
 // recount moves a session into a count, or out of it.
@@ -25,7 +27,7 @@ func recount(count *atomic.Int64, before, after bool) {
 // SetBlocked says with which waiter a blocking command sleeps. nil ends that.
 func (s *Session) SetBlocked(w *waiting.Waiter) {
 	before := s.Blocked.Swap(w)
-	if s.Census != nil {
-		recount(&s.Census.Blocked, before != nil, w != nil)
+	for census := s.Census; census != nil; census = census.Node {
+		recount(&census.Blocked, before != nil, w != nil)
 	}
 }

@@ -39,7 +39,8 @@ type Session struct {
 	Since   time.Time
 	Account *budget.Account // the memory that the node holds for the connection
 	Time    *TimeLimit
-	Census  *Census // may be nil
+	Census  *Census         // may be nil
+	Stats   *stats.Counters // of its port; a pipeline needs them
 
 	ClusterPort bool // the client has connected to the port with the contract of Redis Cluster
 	PortIndex   int  // the position of that port in its range
@@ -141,9 +142,9 @@ func (s *Session) Relabel(change func(*Label)) {
 	watched := s.label.Watched > 0
 	change(&s.label)
 	subscribed := s.subscribes.Swap(s.label.Subscribes())
-	if s.Census != nil {
-		recount(&s.Census.Subscribing, subscribed, s.label.Subscribes())
-		recount(&s.Census.Watching, watched, s.label.Watched > 0)
+	for census := s.Census; census != nil; census = census.Node {
+		recount(&census.Subscribing, subscribed, s.label.Subscribes())
+		recount(&census.Watching, watched, s.label.Watched > 0)
 	}
 }
 

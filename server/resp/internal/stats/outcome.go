@@ -47,8 +47,12 @@ type Outcome struct {
 	BurstBegun time.Time     // zero if the burst was not timed
 }
 
-// Count adds an outcome to the node's counters, and to those of its command. command is nil for an unknown one.
+// Count adds an outcome to the counters, and to the node's counts of its command. command is nil for an unknown one.
 func (c *Counters) Count(command *usage.Counts, o *Outcome) {
+	if c.node != nil {
+		c.node.Count(command, o)
+		command = c.ownCounts(command)
+	}
 	c.hits.Add(int64(o.Hits))
 	c.misses.Add(int64(o.Misses))
 	if o.Failure != nil {

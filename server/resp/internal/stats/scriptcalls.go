@@ -35,12 +35,19 @@ func (s *ScriptCalls) of(command *usage.Counts) *commandCalls {
 	return &(*s)[len(*s)-1]
 }
 
-// Count adds the calls to the counts of their commands.
-func (s ScriptCalls) Count() {
-	for _, c := range s {
-		c.command.InScripts.Add(c.calls)
-		if c.failed > 0 {
-			c.command.FailedInScripts.Add(c.failed)
+// CountScripts adds the calls to the counts of their commands.
+func (c *Counters) CountScripts(all ScriptCalls) {
+	for _, calls := range all {
+		calls.addTo(calls.command)
+		if c.node != nil {
+			calls.addTo(c.ownCounts(calls.command))
 		}
+	}
+}
+
+func (c commandCalls) addTo(counts *usage.Counts) {
+	counts.InScripts.Add(c.calls)
+	if c.failed > 0 {
+		counts.FailedInScripts.Add(c.failed)
 	}
 }

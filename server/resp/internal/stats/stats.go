@@ -7,18 +7,21 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/puzpuzpuz/xsync/v4"
+
 	"github.com/ringraft/ringraft/internal/sys/striped"
+	"github.com/ringraft/ringraft/internal/sys/usage"
 )
 
 // window is how many samples a rate covers.
 const window = 4
 
-// Counters are those of a server. Any goroutine may use them. The zero value works.
+// Counters are those of a node, or of one port of a range. Any goroutine may use them. The zero value works.
 type Counters struct {
-	Input, Output  striped.Counter // bytes from and to clients, without TLS
-	Rejected       atomic.Int64    // connections for which there was no place
-	EvictedClients atomic.Int64    // connections that were closed to free memory
-	Accepted       atomic.Int64    // connections
+	Input, Output  Total // bytes from and to clients, without TLS
+	Rejected       Total // connections for which there was no place
+	EvictedClients Total // connections that were closed to free memory
+	Accepted       Total // connections
 	Errors         Errors
 	Refusals       Refusals // Reset leaves them
 	Removals       Removals // Reset leaves them
@@ -26,6 +29,10 @@ type Counters struct {
 	OrderedCommands atomic.Int64
 
 	hits, misses striped.Counter // see Count
+
+	// A port has the node's counters, and its own counts of each command, by those of the node.
+	node     *Counters
+	commands *xsync.Map[*usage.Counts, *usage.Counts]
 
 	mu         sync.Mutex
 	samples    []sample // the oldest first
@@ -77,11 +84,10 @@ func (c *Counters) Reset() {
 	defer c.mu.Unlock()
 	c.samples = nil
 	c.Errors.reset()
-	for _, counter := range []*striped.Counter{&c.Input, &c.Output, &c.hits, &c.misses} {
-		counter.Reset()
-	}
-	for _, counter := range []*atomic.Int64{&c.Rejected, &c.EvictedClients, &c.Accepted} {
-		counter.Store(0)
+	c.hits.Reset()
+	c.misses.Reset()
+	for _, total := range []*Total{&c.Input, &c.Output, &c.Rejected, &c.EvictedClients, &c.Accepted} {
+		total.Reset()
 	}
 }
 
@@ -90,7 +96,7 @@ func (c *Counters) CountInput(source io.Reader) io.Reader { return countingReade
 
 type countingReader struct {
 	source io.Reader
-	total  *striped.Counter
+	total  *Total
 }
 
 func (r countingReader) Read(p []byte) (int, error) {

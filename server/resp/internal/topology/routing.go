@@ -131,3 +131,11 @@ func (v *View) Role() replication.Role {
 func (m *member) instance() replication.Instance {
 	return replication.Instance{Node: m.Node, Address: net.JoinHostPort(m.host, strconv.Itoa(m.number))}
 }
+
+// Hosted returns the groups whose replicas have the view's own port.
+func (v *View) Hosted() []uint64 {
+	if v.self == nil {
+		return nil
+	}
+	return v.self.hosted
+}
