@@ -92,6 +92,9 @@ func meetAnothersChange(p *page, c *cluster) {
 	p.sees("#outcome", "Saved 1 field")
 	p.sees("#elements :focus", "my field")
 	c.has(p.t, 4, "HGET h f", "my field")
+	p.press("#elements", "my field")
+	p.await(`one("#outcome").textContent === ""`)
+	p.press("dialog", "Close")
 }
 
 func keepForms(p *page, _ *cluster) {

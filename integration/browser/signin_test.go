@@ -30,7 +30,7 @@ func TestSigningIn(t *testing.T) {
 	p.await(`!navigator.userAgent.includes("Headless")`)
 	runSteps(t, p, c, []step{
 		{"refusals", refuseLogins}, {"revoked password", outlastSession}, {"other sites", ignoreOtherSites}, {"signing out", signOut}, {"removed user", loseUser},
-		{"programs", servePrograms},
+		{"programs", servePrograms}, {"node that hangs and restarts", restartNode},
 	})
 }
 
@@ -145,4 +145,24 @@ func servePrograms(p *page, c *cluster) {
 			p.t.Errorf("basic auth with %q: %s, want %d", password, answer.Status, want)
 		}
 	}
+}
+
+func restartNode(p *page, c *cluster) {
+	p.signIn("ops", adminPassword)
+	p.press("header", "Keys")
+	p.press("#keys", "note")
+	p.sees(editorText, "typed before")
+	p.must(c.nodes[0].Signal(syscall.SIGSTOP))
+	p.sees("#lost", "does not answer")
+	c.nodes[0].Kill()
+	p.fill(editorText, "during the restart")
+	p.press("#record", "Save")
+	p.sees("#record .error", "may or may not have been made")
+	p.must(c.nodes[0].Start())
+	p.sees("#sign-in-outcome", "it has restarted")
+	p.signIn("ops", adminPassword)
+	p.sees("#summary", "healthy")
+	p.press("#record", "Save")
+	p.sees("#record .outcome", "Saved")
+	c.has(p.t, 0, "GET note", "during the restart")
 }

@@ -203,6 +203,7 @@ export class RecordView {
       new Pager().draw(`Page ${count(cursors.length)}: ${count(elements.length)} of ${sizeOf(value)}. Click a cell to open it.`,
         cursors.length > 1 && (() => this.#load({ cursors: cursors.slice(0, -1) })), next !== "" && (() => this.#load({ cursors: [...cursors, next] }))));
     table.scrollTop = scrolled ?? 0;
+    table.onclick = () => say($("outcome"), ""); // an old "Saved" must not stand beside a new edit
   }
 
   /** @param {string} type */
