@@ -138,7 +138,7 @@ func TestSimAReplicaIsInSyncOnlyIfTheOtherMayStop(t *testing.T) {
 				time.Sleep(4 * time.Second)
 				for _, want := range [][3]string{
 					{late, "INFO replication", "master_link_status:down"}, {late, "INFO replication", "master_sync_in_progress:1"},
-					{late, "ROLE", "sync"}, {m.master, "INFO replication", "state=send_bulk"},
+					{late, "INFO replication", "master_link_down_since_seconds:-1"}, {late, "ROLE", "sync"}, {m.master, "INFO replication", "state=send_bulk"},
 				} {
 					if got := ask(want[0], want[1]); !strings.Contains(got, want[2]) {
 						t.Errorf("%s at %s: %q, want %s", want[1], want[0], got, want[2])

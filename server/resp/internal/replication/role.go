@@ -130,8 +130,8 @@ func (s Status) replicaInfo(priority int64) []string {
 	seconds := strconv.Itoa(int(s.silence.Seconds()))
 	lines := []string{"role:slave", "master_host:" + host, "master_port:" + strconv.Itoa(port)}
 	switch {
-	case s.syncing():
-		lines = append(lines, "master_link_status:down", "master_last_io_seconds_ago:-1", "master_sync_in_progress:1")
+	case s.syncing(): // monitors read the time whenever the link is down; -1 is Redis's value for a replica that was never in sync
+		lines = append(lines, "master_link_status:down", "master_last_io_seconds_ago:-1", "master_link_down_since_seconds:-1", "master_sync_in_progress:1")
 	case s.linked:
 		lines = append(lines, "master_link_status:up", "master_last_io_seconds_ago:"+seconds, "master_sync_in_progress:0")
 	default:
