@@ -14,7 +14,7 @@
 //   - A fault needs a clearly better node. If all nodes are equally bad, none has one.
 //   - A fault outlasts its cause, and each new one lasts longer (finding.go).
 //   - A leader hands over only to a better rank. So no two nodes hand a group back and forth.
-//   - A sound node sends no call, and tests no link.
+//   - A sound node tests no link. It asks others only if it is far from a majority.
 //   - Safety never depends on a rank.
 //
 // See docs/decisions/0126-fitness.md.

@@ -24,6 +24,8 @@ const (
 	// After a comparison in vain, the next one waits for firstPause. Tests in vain double that, up to maxPause.
 	firstPause = 2 * time.Second
 	maxPause   = time.Minute
+	// steadyPause follows if no voter looks better, unless the cost rises by a quarter. Otherwise distant nodes would keep asking each other.
+	steadyPause = 8 * time.Second
 	// reviewPeriod is the time between two comparisons while the fault lasts.
 	reviewPeriod = 15 * time.Second
 	// A test sends the traffic of half a second, within these bounds.
@@ -70,6 +72,8 @@ type linkWatch struct {
 	traffic     []trafficSample // the oldest first
 	beatenSince time.Time       // the first comparison in a row that found a better voter, or zero
 	next        time.Time       // of the next comparison, at the earliest
+	steadyUntil time.Time
+	steadyCost  time.Duration // when steadyPause began
 	lastTest    time.Time
 	pause       time.Duration // after the next test in vain
 }
@@ -90,9 +94,11 @@ func (w *linkWatch) check(ctx context.Context) {
 		return
 	}
 	began := time.Now()
-	if began.Before(w.next) {
+	isSteady := began.Before(w.steadyUntil) && own.cost(asMeasured) < w.steadyCost+w.steadyCost/4
+	if began.Before(w.next) || isSteady {
 		return
 	}
+	w.steadyUntil = time.Time{}
 	w.next = began.Add(firstPause)
 	fault, reason := w.compare(ctx, group, own, traffic, lossy)
 	switch {
@@ -167,7 +173,12 @@ func (w *linkWatch) others(nodes []string) []string {
 // compare returns this node's fault, or "" if no other voter of a group is clearly better.
 func (w *linkWatch) compare(ctx context.Context, group uint64, own Measurement, traffic int64, mustTest bool) (_ clusterop.Fault, reason string) {
 	rival, theirs := w.bestRival(ctx, group)
-	if rival == "" || !mustTest && !own.isBeatenBy(theirs, asMeasured) {
+	if rival == "" {
+		return "", ""
+	}
+	if !mustTest && !own.isBeatenBy(theirs, asMeasured) {
+		w.steadyUntil = time.Now().Add(steadyPause)
+		w.steadyCost = own.cost(asMeasured)
 		return "", ""
 	}
 	if mustTest || own.fault(traffic) != clusterop.Distance { // no load causes a distance
