@@ -259,5 +259,8 @@ func TestSkippingAnAnswerLeavesAnswersOff(t *testing.T) {
 func (n *standIn) Roster() *roster.Roster {
 	return roster.New(context.Background(), roster.Config{
 		Self: n.ID(), Others: n.Others, Reachable: n.Reachable, Describe: func() (roster.Member, []roster.Claim) { return roster.Member{}, nil },
+		Probes: noProbes,
 	})
 }
+
+func noProbes() []roster.Probe { return nil }

@@ -294,7 +294,7 @@ func (s *Server) connectAdmin() {
 	cfg := &s.cfg
 	s.admin = admin.NewServer(admin.Config{
 		Node: cfg.Node, Cluster: cfg.Cluster, Version: cfg.Version, Standalone: cfg.Standalone,
-		RunID: cfg.Node.Roster().RunID(cfg.Node.ID()),
+		RunID: s.roster.RunID(cfg.Node.ID()),
 		Users: cfg.Users, Requests: cfg.Requests, Places: cfg.Places, Settings: cfg.Settings, KeepAlive: cfg.KeepAlive, Priority: cfg.Priority,
 		Catalog: s.catalog, Broker: s.hub, Tracked: s.tracked, CountKeys: s.handlers.RecentCounts,
 		Clients: s.adminClients, Memory: cfg.Memory,

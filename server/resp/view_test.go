@@ -34,7 +34,7 @@ func (n *toldNode) Roster() *roster.Roster {
 		}
 		return member(7002), claims
 	}
-	r := roster.New(context.Background(), roster.Config{Self: n.ID(), Others: n.Others, Reachable: n.Reachable, Describe: describe})
+	r := roster.New(context.Background(), roster.Config{Self: n.ID(), Others: n.Others, Reachable: n.Reachable, Describe: describe, Probes: noProbes})
 	r.Handle("n1", roster.Card{Start: 1, Number: 1, Member: member(7001)})
 	r.Handle("n3", roster.Card{Start: 1, Number: 1, Member: member(7003)})
 	return r
