@@ -51,7 +51,7 @@ func TestTheUsualAlertsForRedisFireAndEnd(t *testing.T) {
 	say(t, s.Nodes[0], "ACL SETUSER "+monitorUser+" on >"+monitorPassword+" "+monitorRules)
 	p := startPrometheus(t, s.Nodes)
 	for _, st := range states {
-		shows, keep, end := s.enter(st, func(*livecluster.Node) { p.awaitQuiet(t, len(s.Nodes)) })
+		shows, keep, end := s.enter(st, func(*livecluster.Node) { p.awaitQuiet(t, s.Nodes) })
 		p.awaitAlerts(t, keep, slices.Clone(st.alerts)...)
 		if st.field != "" {
 			got := fmt.Sprint(askTelegraf(t, shows)[st.field])
@@ -61,11 +61,12 @@ func TestTheUsualAlertsForRedisFireAndEnd(t *testing.T) {
 		}
 		end()
 	}
-	p.awaitQuiet(t, len(s.Nodes))
+	s.settle()
+	p.awaitQuiet(t, s.Nodes)
 }
 
-// restless are the fields that move without a cause, or that are samples.
-var restless = regexp.MustCompile(`^(used_cpu_|allocator_|mem_|instantaneous_|used_memory|uptime_|server_time|total_net_|master_last_io|slave\d|\w+_repl_offset)`)
+// restless are the fields that move without a cause or by the test's own connections, and those that are samples.
+var restless = regexp.MustCompile(`^(connected_clients|used_cpu_|allocator_|mem_|instantaneous_|used_memory|uptime_|server_time|total_net_|master_last_io|slave\d|\w+_repl_offset)`)
 
 // ownWays are the fields that move in Redis for a reason that Ringraft does not have.
 var ownWays = map[string]string{

@@ -96,17 +96,21 @@ func (p prometheus) awaitAlerts(t *testing.T, cause func(), wanted ...string) {
 	})
 }
 
-// awaitQuiet waits until all nodes are scraped, and no alert fires.
-func (p prometheus) awaitQuiet(t *testing.T, nodes int) {
+// awaitQuiet waits until all nodes are scraped, and no alert fires. It empties the slow logs, since any command can be slow on a busy
+// machine, and would then stay the last slow one.
+func (p prometheus) awaitQuiet(t *testing.T, nodes []*livecluster.Node) {
 	t.Helper()
 	suite.Eventually(t, "all alerts end", func() error {
+		for _, node := range nodes {
+			say(t, node, "SLOWLOG RESET")
+		}
 		var up struct{ Result []any }
 		err := p.get("query?query=redis_up", &up)
 		if err != nil {
 			return err
 		}
 		firing, err := p.firing()
-		if err == nil && (len(firing) > 0 || len(up.Result) < nodes) {
+		if err == nil && (len(firing) > 0 || len(up.Result) < len(nodes)) {
 			err = fmt.Errorf("%v fire, and %d nodes are scraped", firing, len(up.Result))
 		}
 		return err
