@@ -102,3 +102,14 @@ func TestASessionThatHasEndedCountsNoProcessorTime(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+func TestAClientWithUnsentRepliesWaitsToWrite(t *testing.T) {
+	t.Parallel()
+	c := newTestClient(t)
+	for unsent, want := range map[int]string{0: " omem=0 tot-mem=0 events=r ", 7: " omem=7 tot-mem=0 events=rw "} {
+		c.Unsent = func() int { return unsent }
+		if got := c.describe(); !strings.Contains(got, want) {
+			t.Errorf("%q, want %q in it", got, want)
+		}
+	}
+}

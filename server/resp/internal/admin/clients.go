@@ -126,12 +126,16 @@ func (c *Client) describe() string {
 		cmd = last.Name
 	}
 	unsent := c.Unsent()
+	events := "r"
+	if unsent > 0 {
+		events = "rw"
+	}
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d "+
-		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=%d rbs=0 rbp=0 obl=%d oll=0 omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
+		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=%d rbs=0 rbp=0 obl=%d oll=0 omem=%d tot-mem=%d events=%s cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		s.ID, c.Address(), c.localAddress(), descriptor(c.Socket), l.Name,
 		int(time.Since(s.Since).Seconds()), int(time.Since(c.LastActive()).Seconds()), c.flags(&l), l.DB,
 		l.Topics[pubsub.ChannelTopic], l.Topics[pubsub.PatternTopic], l.Topics[pubsub.ShardTopic], queued, l.Watched,
-		l.MultiBytes, unsent, unsent, s.Account.Held(), cmd, c.UserName(), l.Redirection(), l.Proto, l.Library, l.Version)
+		l.MultiBytes, unsent, unsent, s.Account.Held(), events, cmd, c.UserName(), l.Redirection(), l.Proto, l.Library, l.Version)
 }
 
 func (c *Client) flags(l *session.Label) string {

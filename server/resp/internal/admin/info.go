@@ -289,8 +289,7 @@ func MemoryStats(c *Client, _ command.Request, r *wire.Reply) error {
 	}
 	m := c.Server.memory.recent()
 	total := max(m.resident, dataset)
-	r.Dict(7)
-	r.Field("peak.allocated", max(m.mapped, total))
+	r.Dict(6)
 	r.Field("total.allocated", total)
 	r.Field("overhead.total", total-dataset)
 	r.Field("keys.count", keys)

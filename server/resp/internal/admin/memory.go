@@ -24,7 +24,7 @@ const (
 
 // memorySample is in bytes.
 type memorySample struct {
-	machine, mapped, resident           int64
+	machine, resident                   int64
 	allocated, heapActive, heapResident int64
 }
 
@@ -60,7 +60,7 @@ func sampleMemory() memorySample {
 	metrics.Read(classes)
 	bytes := func(class int) int64 { return int64(classes[class].Value.Uint64()) }
 	return memorySample{
-		machine: sizing.Machine(os.DirFS("/")), mapped: bytes(total), resident: cmp.Or(headroom.Resident(), bytes(total)-bytes(released)),
+		machine: sizing.Machine(os.DirFS("/")), resident: cmp.Or(headroom.Resident(), bytes(total)-bytes(released)),
 		allocated: bytes(objects), heapActive: bytes(objects) + bytes(unused), heapResident: bytes(objects) + bytes(unused) + bytes(free),
 	}
 }
