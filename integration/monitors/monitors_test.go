@@ -66,7 +66,8 @@ func TestTheUsualAlertsForRedisFireAndEnd(t *testing.T) {
 }
 
 // restless are the fields that move without a cause or by the test's own connections, and those that are samples.
-var restless = regexp.MustCompile(`^(connected_clients|used_cpu_|allocator_|mem_|instantaneous_|used_memory|uptime_|server_time|total_net_|master_last_io|slave\d|\w+_repl_offset)`)
+var restless = regexp.MustCompile(`^(connected_clients|total_commands_processed|total_connections_received|` +
+	`used_cpu_|allocator_|mem_|instantaneous_|used_memory|uptime_|server_time|total_net_|master_last_io|slave\d|\w+_repl_offset)`)
 
 // ownWays are the fields that move in Redis for a reason that Ringraft does not have.
 var ownWays = map[string]string{
