@@ -3,6 +3,7 @@ package fitness
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -44,29 +45,31 @@ func (m Measurement) rise() time.Duration {
 	return time.Duration(m.Link.RoundTrip-m.Link.Floor) * time.Microsecond
 }
 
-// The doubt of an estimate is added to the lost packets. It matters only if there are few packets.
-const (
-	atLeast    = -1
-	asMeasured = 0
-	atMost     = 1
-)
+// estimate returns the lost packets to reckon with. It matters only if there are few packets.
+type estimate func(lost int64) int64
+
+func atLeast(lost int64) int64    { return lost - 1 }
+func asMeasured(lost int64) int64 { return lost }
+
+// atMost adds two standard deviations. Otherwise one of several equally lossy nodes would sooner or later look clearly better by chance.
+func atMost(lost int64) int64 { return lost + 1 + int64(2*math.Sqrt(float64(max(lost-1, 0)))) }
 
 // loss returns that of the worse direction.
-func (m Measurement) loss(doubt int64) (share float64) {
+func (m Measurement) loss(doubt estimate) (share float64) {
 	for _, packets := range []clusterop.Packets{m.Link.Out, m.Link.Back} {
 		if packets.Sent > 0 {
-			packets.Lost += doubt
+			packets.Lost = doubt(packets.Lost)
 			share = max(share, packets.Loss())
 		}
 	}
 	return share
 }
 
-func (m Measurement) lossCost(doubt int64) time.Duration {
+func (m Measurement) lossCost(doubt estimate) time.Duration {
 	return time.Duration(m.loss(doubt) * float64(lossCost))
 }
 
-func (m Measurement) cost(doubt int64) time.Duration { return m.roundTrip() + m.lossCost(doubt) }
+func (m Measurement) cost(doubt estimate) time.Duration { return m.roundTrip() + m.lossCost(doubt) }
 
 func byCost(a, b Measurement) int { return cmp.Compare(a.cost(asMeasured), b.cost(asMeasured)) }
 
@@ -85,7 +88,7 @@ func commitLink(links []Measurement) Measurement {
 func (m Measurement) isSuspect() bool { return m.known() && m.cost(atLeast) >= leastGain }
 
 // isBeatenBy reports whether another voter is clearly better, with a doubt about its loss.
-func (m Measurement) isBeatenBy(rival Measurement, doubt int64) bool {
+func (m Measurement) isBeatenBy(rival Measurement, doubt estimate) bool {
 	own, other := m.cost(atLeast), rival.cost(doubt)
 	return m.known() && rival.known() && own-other >= leastGain && own >= costFactor*other
 }

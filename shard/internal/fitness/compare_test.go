@@ -26,3 +26,19 @@ func TestAFaultIsNamedByItsCause(t *testing.T) {
 		}
 	}
 }
+
+func TestChanceMakesNoLossyNodeClearlyBetter(t *testing.T) {
+	t.Parallel()
+	losing := func(lost int64) Measurement {
+		return Measurement{Link: clusterop.Link{RoundTrip: 500, Out: clusterop.Packets{Sent: 200, Lost: lost}}}
+	}
+	for _, test := range []struct {
+		own, rival int64
+		want       bool
+	}{{16, 6, false}, {12, 4, false}, {10, 0, true}, {10, 1, true}, {40, 6, true}} {
+		got := losing(test.own).isBeatenBy(losing(test.rival), atMost)
+		if got != test.want {
+			t.Errorf("%d lost packets of 200 beside %d: beaten is %v", test.own, test.rival, got)
+		}
+	}
+}
