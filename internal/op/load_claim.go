@@ -6,11 +6,19 @@ import "cmp"
 // owner. Result: Items has one item per key. Its Version is the token of the lease, or 0.
 type ClaimLoads struct {
 	Loads []Load
-	Owner uint64 // random, and new for each claim
+	Owner uint64 // random
 	TTL   int64  // of the leases, in ms
+	// Lasting asks for leases that a delete only marks as outdated. An outdated lease of the same owner is replaced.
+	Lasting bool
 }
 
-func (ClaimLoads) Code() Code                   { return CodeClaimLoads }
+func (o ClaimLoads) Code() Code {
+	if o.Lasting {
+		return CodeClaimLasting
+	}
+	return CodeClaimLoads
+}
+
 func (o ClaimLoads) NumSlots() int              { return len(o.Loads) }
 func (o ClaimLoads) KeyAt(_ Hash, i int) []byte { return o.Loads[i].Key }
 func (ClaimLoads) MayIdle() bool                { return true }
@@ -23,8 +31,16 @@ func (o ClaimLoads) AppendTo(b []byte) []byte {
 	return AppendInt(AppendUint(appendLoads(b, o.Loads), o.Owner), o.TTL)
 }
 
-func (r *Decoder) claimLoads() Op {
-	return ClaimLoads{Loads: r.loads(), Owner: r.Uint("owner"), TTL: r.Int("ttl")}
+func (r *Decoder) claimLoads() Op   { return r.claim(false) }
+func (r *Decoder) claimLasting() Op { return r.claim(true) }
+
+func (r *Decoder) claim(lasting bool) Op {
+	return ClaimLoads{Loads: r.loads(), Owner: r.Uint("owner"), TTL: r.Int("ttl"), Lasting: lasting}
+}
+
+// mayReplace reports whether the claim may take the place of a lease.
+func (o ClaimLoads) mayReplace(l loadLease) bool {
+	return l.token == 0 || l.outdated && l.owner == o.Owner
 }
 
 // look returns the tokens that the owner has already, and the positions of the keys that need a new lease.
@@ -37,7 +53,7 @@ func (o ClaimLoads) look(v View) (res Result, free []int) {
 		case rec.isCollection():
 			return Fail(ErrWrongType), nil
 		case !l.isNeeded(rec, found):
-		case lease.token == 0:
+		case o.mayReplace(lease):
 			free = append(free, i)
 		case lease.owner == o.Owner:
 			res.Items[i].Version = lease.token
@@ -69,17 +85,18 @@ func (o ClaimLoads) Apply(s State) Result {
 
 // grant returns 0 if another key of the claim has taken the same record.
 func (o ClaimLoads) grant(s State, key []byte) (token uint64, err *Error) {
-	if leaseOf(s, key).token != 0 {
+	if !o.mayReplace(leaseOf(s, key)) {
 		return 0, nil
 	}
 	token = s.LastVersion(s.SlotHash().SlotOf(key)) + 1
-	rec := Record{Value: encodeLease(o.Owner, token, key), Deadline: s.Now() + o.TTL, Protected: true, Rationed: true}
+	lease := loadLease{owner: o.Owner, token: token, lasting: o.Lasting}
+	rec := Record{Value: lease.encode(key), Deadline: s.Now() + o.TTL, Protected: true, Rationed: true}
 	_, _, err = s.Store(s.SlotHash().LeaseKey(key), rec)
 	return token, err
 }
 
 // RenewLoads extends or releases the load leases that an owner has for keys of one group. Result: Items has one item per key. Its Version is
-// the token of the lease, or 0 if the owner had none any more.
+// the token of the lease, or 0 if the owner had none any more. See also [Item.IsOutdatedLease].
 type RenewLoads struct {
 	Keys  [][]byte
 	Owner uint64
@@ -112,7 +129,7 @@ func (o RenewLoads) Apply(s State) Result {
 		if lease.owner != o.Owner {
 			continue
 		}
-		items[i].Version = lease.token
+		items[i] = lease.item()
 		if o.TTL == 0 {
 			s.Remove(s.SlotHash().LeaseKey(key))
 		} else {

@@ -42,6 +42,7 @@ type Group interface {
 
 	Flush(o Flush) (complete bool)
 	NoteFlush(o NoteFlush)
+	OutdateLoads(o OutdateLoads)
 }
 
 // PageStore is a [Group] with faster ways to the pages of collections. They give the same results as Lookup and Store.

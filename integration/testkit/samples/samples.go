@@ -88,6 +88,8 @@ func Operations() []op.Op {
 		op.InspectHead{Key: key, Most: op.HeadBytes},
 		groupop.Evict{OnSlot: 7, Keep: 1 << 28, SpareLong: true}, groupop.EvictOwn{Evict: groupop.Evict{OnSlot: 7, Keep: 1 << 28}, Owner: []byte("shop:1")},
 		op.ClaimLoads{Loads: []op.Load{{Key: key}, {Key: other, Replaces: 7}}, Owner: 3, TTL: 6000}, op.RenewLoads{Keys: [][]byte{key}, Owner: 3},
+		op.ClaimLoads{Loads: []op.Load{{Key: key}}, Owner: 3, TTL: 6000, Lasting: true}, op.WatchLoads{Loads: []op.Load{{Key: key, Replaces: 7}}, Tokens: []uint64{9}, Wait: 50},
+		op.OutdateLoads{Slots: []uint16{7, 9}, Prefix: []byte("shop:")}, clusterop.Clear{Prefix: []byte("shop:"), From: 7},
 		op.AwaitLoads{Loads: []op.Load{{Key: key, Replaces: 7}}, Wait: 50}, op.Set{Key: key, Value: value, Cond: op.Cond{Kind: op.CondLease, Version: 7}},
 		op.Follow{Key: []byte("p"), Prefix: true, Limit: 1, KeysOnly: true},
 		txnop.LockPrefixes{Slots: []uint16{7, 9}, ID: 3, Prefixes: [][]byte{[]byte("shop:")}},

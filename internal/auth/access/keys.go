@@ -33,14 +33,18 @@ func (u *User) JoinsPatterns(key []byte) bool {
 }
 
 // ReadsAll reports whether the user may read all keys with a prefix.
-func (u *User) ReadsAll(prefix []byte) bool {
-	r := u.current()
+func (u *User) ReadsAll(prefix []byte) bool { return u.current().grantsAll(prefix, reading) }
+
+// WritesAll reports whether the user may write all keys with a prefix.
+func (u *User) WritesAll(prefix []byte) bool { return u.current().grantsAll(prefix, writing) }
+
+func (r *rights) grantsAll(prefix []byte, how use) bool {
 	if !r.OwnDatabases {
-		return r.grantsPrefix(prefix, reading)
+		return r.grantsPrefix(prefix, how)
 	}
 	db, known := database.OfPrefix(prefix)
 	_, name := database.Split(prefix)
-	return known && r.hasDatabase(db) && r.grantsPrefix(name, reading)
+	return known && r.hasDatabase(db) && r.grantsPrefix(name, how)
 }
 
 // HasKeys reports whether the user may read or write any key.

@@ -31,5 +31,6 @@ var Decoders = op.Decoders{
 	op.CodeBeginFlush:     decodeBeginFlush,
 	op.CodeRestorePrivate: decodeRestorePrivate,
 	op.CodeRestorePoint:   decodeRestorePoint,
+	op.CodeClear:          decodeClear,
 	op.CodeSetPriority:    decodeSetPriority,
 }

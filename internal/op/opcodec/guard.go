@@ -3,6 +3,7 @@ package opcodec
 import (
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/lockop"
 	"github.com/ringraft/ringraft/internal/op/outboxop"
 	"github.com/ringraft/ringraft/internal/op/txnop"
@@ -64,6 +65,8 @@ func forbids(o op.Op, u *asking) *op.Error {
 			return lacksAbility(u, access.Scan)
 		}
 		return forbidsUnless(u.ReadsAll(o.Prefix), u, "read", "all keys with this prefix")
+	case clusterop.Clear:
+		return forbidsUnless(u.WritesAll(o.Prefix), u, "write", "all keys with this prefix")
 	case op.Follow:
 		if string(o.Key) == op.NamedChanges || string(o.Key) == op.LoggedMessages {
 			return lacksAbility(u, access.Admin)

@@ -9,8 +9,8 @@ import (
 	"github.com/ringraft/ringraft/lru"
 )
 
-// Leases are the load leases, see op.ClaimLoads. One ends when its key is written or deleted. Expiry and eviction end none: they say
-// nothing of the source of a value.
+// Leases are the load leases, see op.ClaimLoads. One ends or becomes outdated when its key is written or deleted. Expiry and eviction
+// end none: they say nothing of the source of a value.
 type Leases struct {
 	table *Table
 	keys  map[string]struct{} // of their records. Some may have expired
@@ -38,12 +38,32 @@ func (l *Leases) of(key []byte) lru.Ref {
 	return l.table.Ref(hash.SlotOf(key), hash.LeaseKey(key))
 }
 
+// endLease removes even a lasting lease if the key has a value now, since nobody loads such a key.
 func endLease(t *Table, key []byte) {
 	lease := t.leases.of(key)
-	if lease.Stamp != 0 {
-		t.change(unwatched, &lease, lru.Item{})
+	switch {
+	case lease.Stamp == 0:
+	case t.Ref(lease.Slot, key).Stamp != 0:
+		t.leases.remove(&lease)
+	default:
+		t.leases.outdate(&lease)
 	}
 }
+
+func (l *Leases) remove(lease *lru.Ref) { l.table.change(unwatched, lease, lru.Item{}) }
+
+func (l *Leases) outdate(lease *lru.Ref) {
+	next := lease.Item
+	next.Value = op.OutdatedLease(lease.Value)
+	if next.Value == nil {
+		l.remove(lease)
+		return
+	}
+	l.table.change(noted, lease, next)
+}
+
+// Outdate is as a delete of the keys whose beginnings match.
+func (l *Leases) Outdate(matches func(prefix []byte) bool) { l.each(matches, l.outdate) }
 
 // EndIn is for a flush.
 func (l *Leases) EndIn(databases database.Set) {
@@ -53,11 +73,13 @@ func (l *Leases) EndIn(databases database.Set) {
 	})
 }
 
-func (l *Leases) end(matches func(prefix []byte) bool) {
+func (l *Leases) end(matches func(prefix []byte) bool) { l.each(matches, l.remove) }
+
+func (l *Leases) each(matches func(prefix []byte) bool, change func(lease *lru.Ref)) {
 	for _, key := range slices.Sorted(maps.Keys(l.keys)) {
 		lease := l.table.Find([]byte(key))
 		if matches(op.LeasedPrefix(lease.Value)) {
-			l.table.change(unwatched, &lease, lru.Item{})
+			change(&lease)
 		}
 	}
 }

@@ -32,6 +32,8 @@ func (g *groupOps) NoteFlush(o op.NoteFlush) {
 	g.records.Leases().EndIn(databases)
 }
 
+func (g *groupOps) OutdateLoads(o op.OutdateLoads) { g.records.Leases().Outdate(o.Covers) }
+
 func (g *groupOps) logFlush(databases database.Set, keyByKey bool) {
 	if g.records.Owned().Following() { // the entry is in the log of the parent
 		return
