@@ -108,17 +108,17 @@ func (r *manyRun) byGroup(places []int) (parts [][]int) {
 
 func (r *manyRun) runPart(part []int) {
 	for len(part) > 0 && !r.stopped.Load() {
-		n := r.batchLen(part)
+		n := BatchLen(part, func(i int) int { return len(r.Pairs[i].Key) + len(r.Pairs[i].Value) })
 		r.runBatch(part[:n])
 		part = part[n:]
 	}
 }
 
-// batchLen returns how many pairs from the beginning of part fit into one operation.
-func (r *manyRun) batchLen(part []int) int {
+// BatchLen returns how many elements from the beginning of part fit into one operation. sizeOf returns the bytes of key and value.
+func BatchLen[E any](part []E, sizeOf func(E) int) int {
 	size := 0
-	for n, i := range part {
-		size += len(r.Pairs[i].Key) + len(r.Pairs[i].Value)
+	for n, element := range part {
+		size += sizeOf(element)
 		if n == op.MaxKeys || n > 0 && size > op.MaxPayload {
 			return n
 		}
