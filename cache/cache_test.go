@@ -59,7 +59,7 @@ func TestAMissTakesThreeRequestsAndAHitOne(t *testing.T) {
 		get()
 		get()
 		renewal := func(name string) bool { return name == "renew-loads" } // on a machine that stalls
-		if got, want := slices.DeleteFunc(p.sent(), renewal), []string{"get", "claim-loads", "series", "get"}; !slices.Equal(got, want) {
+		if got, want := slices.DeleteFunc(p.sent(), renewal), []string{"get", "claim-lasting", "series", "get"}; !slices.Equal(got, want) {
 			t.Errorf("%s sends %v, want %v", name, got, want)
 		}
 	}
@@ -291,8 +291,12 @@ func TestAUserWithAPrefixCanUseAllOfIt(t *testing.T) {
 	c := newCache[string](t, shop, cache.Config{Prefix: "shop:", Near: true})
 	wantGet(t, c, "1", returns("v"), "v")
 	wantGet(t, c, "1", nil, "v")
-	if err := errors.Join(c.Set(t.Context(), "2", "v"), c.Delete(t.Context(), "1", "2")); err != nil {
+	if err := errors.Join(c.Set(t.Context(), "2", "v"), c.Delete(t.Context(), "1", "2"), c.Set(t.Context(), "2", "v"), c.Clear(t.Context(), "")); err != nil {
 		t.Error(err)
+	}
+	wantGet(t, c, "2", returns("cleared"), "cleared")
+	if err := newCache[string](t, shop, cache.Config{Prefix: "sho"}).Clear(t.Context(), ""); !errors.Is(err, client.ErrForbidden) {
+		t.Errorf("clearing a shorter prefix: %v", err)
 	}
 	near := must[*client.Near](t)(shop.Near(t.Context(), client.NearPrefix("shop:")))
 	defer near.Close()

@@ -11,23 +11,25 @@ import (
 // Get returns the value of a key. On a miss, it calls load and stores the result, or it waits for the load of another caller. The error
 // is that of the loader, or [ErrNotFound] if the row does not exist. With a nil load, a miss is ErrNotFound and an outage is an error.
 //
-// load runs in another goroutine, and a refresh runs after Get has returned. Its context has the values of ctx. That context ends after
-// [Config].LoadTimeout, or when all callers have left.
+// load runs in another goroutine. It continues if ctx ends, so that a slow row is stored for later callers, and a refresh runs after Get has
+// returned. Its context has the values of ctx, and ends after [Config].LoadTimeout.
 func (c *Cache[V]) Get(ctx context.Context, key string, load func(ctx context.Context) (V, error)) (V, error) {
-	came := c.loads.Arrive()
-	r := c.read(ctx, c.cfg.Prefix+key)
+	l := c.link.Load()
+	came := l.loads.Arrive()
+	r := c.read(ctx, l, c.cfg.Prefix+key)
 	var source cacheaside.Source
 	if load != nil && r.need != nothing {
-		source = c.sourceOfOne(key, load)
+		source = c.sourceOfOne(l, key, load)
 	}
 	switch {
 	case source == nil:
 	case r.need == refresh:
-		c.loads.Refresh(ctx, []cacheaside.Missing{r.missing}, source)
+		l.loads.Refresh(ctx, []cacheaside.Missing{r.missing}, source)
 	default:
-		r = c.loaded(r.missing.Key, c.loads.Load(ctx, came, []cacheaside.Missing{r.missing}, source)[0])
+		r = c.load(ctx, l, came, []cacheaside.Missing{r.missing}, source)[0]
 	}
 	if r.err == nil && !r.found {
+		noteNotFound(ctx)
 		r.err = ErrNotFound
 	}
 	return r.value, r.err
@@ -35,13 +37,15 @@ func (c *Cache[V]) Get(ctx context.Context, key string, load func(ctx context.Co
 
 // GetMany is [Cache.Get] for several keys. The result lacks the keys whose rows do not exist. With an error, it has the values that it got.
 //
-// load gets the missing keys together, and leaves out those that do not exist. It is called again for keys whose load has failed in
-// another process, and in the background for stale keys. Each step sends one request per group and thousand keys.
+// load gets the missing keys together, and leaves out those that do not exist. ErrNotFound for several keys is a failure, since it names
+// none. load is called again for keys whose load by another caller has failed, and in the background for stale keys. Each step sends one
+// request per group and thousand keys.
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string, load func(ctx context.Context, keys []string) (map[string]V, error)) (map[string]V, error) {
-	came := c.loads.Arrive()
+	l := c.link.Load()
+	came := l.loads.Arrive()
 	batch := batch[V]{prefix: c.cfg.Prefix, values: make(map[string]V, len(keys))}
 	var missing, stale []cacheaside.Missing
-	for _, r := range c.readMany(ctx, keys) {
+	for _, r := range c.readMany(ctx, l, keys) {
 		if load != nil && r.need == loading {
 			missing = append(missing, r.missing)
 			continue
@@ -51,12 +55,12 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string, load func(ctx con
 			stale = append(stale, r.missing)
 		}
 	}
-	source := c.sourceOfMany(load)
+	source := c.sourceOfMany(l, load)
 	if len(stale) > 0 {
-		c.loads.Refresh(ctx, stale, source)
+		l.loads.Refresh(ctx, stale, source)
 	}
-	for i, outcome := range c.loads.Load(ctx, came, missing, source) {
-		batch.add(c.loaded(missing[i].Key, outcome))
+	for _, r := range c.load(ctx, l, came, missing, source) {
+		batch.add(r)
 	}
 	return batch.values, batch.err
 }
@@ -95,24 +99,24 @@ const (
 	loading
 )
 
-func (c *Cache[V]) read(ctx context.Context, key string) result[V] {
-	e, kept := c.findNear(key)
+func (c *Cache[V]) read(ctx context.Context, l *link, key string) result[V] {
+	e, kept := l.findNear(key)
 	if kept {
-		return c.classify(key, e, true)
+		return c.classify(ctx, key, e, true)
 	}
-	e, err := c.guard.Read(ctx, c.reader, key)
+	e, err := l.reader.Read(ctx, key)
 	if err == nil {
-		return c.classify(key, e, false)
+		return c.classify(ctx, key, e, false)
 	}
 	r, isNews := c.failed(ctx, key, err)
 	if isNews {
-		c.report(fmt.Errorf("reading %.100q: %w", key, err))
+		c.report(ctx, fmt.Errorf("reading %.100q: %w", key, err))
 	}
 	return r
 }
 
 // readMany returns one result for each distinct key.
-func (c *Cache[V]) readMany(ctx context.Context, keys []string) []result[V] {
+func (c *Cache[V]) readMany(ctx context.Context, l *link, keys []string) []result[V] {
 	results := make([]result[V], 0, len(keys))
 	seen := make(map[string]bool, len(keys))
 	var remote []string
@@ -122,9 +126,9 @@ func (c *Cache[V]) readMany(ctx context.Context, keys []string) []result[V] {
 		}
 		seen[name] = true
 		key := c.cfg.Prefix + name
-		e, kept := c.findNear(key)
+		e, kept := l.findNear(key)
 		if kept {
-			results = append(results, c.classify(key, e, true))
+			results = append(results, c.classify(ctx, key, e, true))
 		} else {
 			remote = append(remote, key)
 		}
@@ -133,51 +137,47 @@ func (c *Cache[V]) readMany(ctx context.Context, keys []string) []result[V] {
 		return results
 	}
 	reported := false
-	for i, outcome := range c.guard.ReadMany(ctx, c.reader, remote) {
+	for i, outcome := range l.reader.ReadMany(ctx, remote) {
 		if outcome.Err == nil {
-			results = append(results, c.classify(remote[i], outcome.Entry, false))
+			results = append(results, c.classify(ctx, remote[i], outcome.Entry, false))
 			continue
 		}
 		r, isNews := c.failed(ctx, remote[i], outcome.Err)
 		if isNews && !reported {
 			reported = true
-			c.report(fmt.Errorf("reading %.100q: %w", remote[i], outcome.Err))
+			c.report(ctx, fmt.Errorf("reading %.100q: %w", remote[i], outcome.Err))
 		}
 		results = append(results, r)
 	}
 	return results
 }
 
-func (c *Cache[V]) findNear(key string) (e cacheaside.Entry, kept bool) {
-	if c.near == nil {
+func (l *link) findNear(key string) (e cacheaside.Entry, kept bool) {
+	if l.near == nil {
 		return e, false
 	}
-	return c.near.Find(key)
+	return l.near.Find(key)
 }
 
 // classify decodes and counts an entry that was read.
-func (c *Cache[V]) classify(key string, e cacheaside.Entry, near bool) result[V] {
+func (c *Cache[V]) classify(ctx context.Context, key string, e cacheaside.Entry, near bool) result[V] {
 	r := result[V]{missing: cacheaside.Missing{Key: key, Replaces: e.Version}}
 	var err error
 	if e.Found {
 		r.value, r.found, err = decode[V](c.cfg.Codec, e.Bytes)
 	}
 	if err != nil {
-		c.report(fmt.Errorf("decoding %.100q: %w", key, err))
+		c.report(ctx, fmt.Errorf("decoding %.100q: %w", key, err))
 	}
-	switch {
-	case !e.Found || err != nil:
-		c.counters.misses.Add(1)
+	if !e.Found || err != nil {
 		r.need = loading
-	case near:
-		c.counters.nearHits.Add(1)
-	default:
-		c.counters.clusterHits.Add(1)
+		c.emit(ctx, Event{Kind: EventMiss, Key: key})
+		return r
 	}
 	if r.found && e.IsStale(c.cfg.Stale) {
-		c.counters.staleHits.Add(1)
 		r.need = refresh
 	}
+	c.emit(ctx, Event{Kind: EventHit, Key: key, Near: near, Stale: r.need == refresh})
 	return r
 }
 
@@ -185,25 +185,10 @@ func (c *Cache[V]) classify(key string, e cacheaside.Entry, near bool) result[V]
 func (c *Cache[V]) failed(ctx context.Context, key string, err error) (r result[V], isNews bool) {
 	r = result[V]{err: err, missing: cacheaside.Missing{Key: key, Unleased: true}}
 	if ctx.Err() != nil || !cacheaside.IsOutage(err) {
-		c.counters.errors.Add(1)
+		r.err = c.counted(ctx, err)
 		return r, false
 	}
-	c.counters.misses.Add(1)
-	c.counters.bypasses.Add(1)
 	r.need = loading
+	c.emit(ctx, Event{Kind: EventMiss, Key: key, Err: err})
 	return r, !errors.Is(err, cacheaside.ErrBypassed)
-}
-
-// loaded decodes the outcome of a load. So a miss gives the same value as a later hit.
-func (c *Cache[V]) loaded(key string, outcome cacheaside.Outcome) result[V] {
-	r := result[V]{err: outcome.Err, missing: cacheaside.Missing{Key: key}}
-	if outcome.Err != nil || !outcome.Found {
-		return r
-	}
-	var err error
-	r.value, r.found, err = decode[V](c.cfg.Codec, outcome.Bytes)
-	if err != nil {
-		r.err = c.counted(fmt.Errorf("decoding %.100q: %w", key, err))
-	}
-	return r
 }

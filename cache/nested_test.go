@@ -106,3 +106,41 @@ func TestKeysThatNeedEachOtherAreAnError(t *testing.T) {
 	}
 	wantGet(t, c, "a", returns("later"), "later")
 }
+
+func TestABatchLoaderCanPassItsOnlyKeyToGet(t *testing.T) {
+	_, p := start(t, 1)
+	c := newCache[string](t, p, cache.Config{})
+	got, err := c.GetMany(t.Context(), []string{"k"}, func(ctx context.Context, _ []string) (map[string]string, error) {
+		value, err := c.Get(ctx, "k", returns("v"))
+		return map[string]string{"k": value}, err
+	})
+	if got["k"] != "v" {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
+// Ann needs her team, which another caller is loading. The team needs its boss, who is in Ann's batch.
+func TestLoadersOfTwoCachesCanReadEachOther(t *testing.T) {
+	_, p := start(t, 2)
+	users := newCache[string](t, p, cache.Config{Prefix: "user:", LoadTimeout: patience})
+	teams := newCache[string](t, p, cache.Config{Prefix: "team:", LoadTimeout: patience})
+	var began, done sync.WaitGroup
+	began.Add(2)
+	teamBegan := sync.OnceFunc(began.Done)
+	loadTeam := func(ctx context.Context) (string, error) {
+		teamBegan()
+		began.Wait()
+		return users.Get(ctx, "boss", returns("bob"))
+	}
+	done.Go(func() { wantGet(t, teams, "red", loadTeam, "bob") })
+	got, err := users.GetMany(t.Context(), []string{"ann", "boss"}, func(ctx context.Context, _ []string) (map[string]string, error) {
+		began.Done()
+		began.Wait()
+		team, err := teams.Get(ctx, "red", loadTeam)
+		return map[string]string{"ann": "works for " + team, "boss": "bob"}, err
+	})
+	done.Wait()
+	if got["ann"] != "works for bob" {
+		t.Errorf("got %v, %v", got, err)
+	}
+}

@@ -25,6 +25,7 @@ type Client struct {
 	fence  *caller.Fence       // see Under; nil is none
 	user   *access.User        // of a client within a node
 	aside  *cacheaside.Cluster // has the near caches
+	sender *cacheaside.Sender  // for GetOrLoad and Near
 	loads  *cacheaside.Loads   // see GetOrLoad
 	sums   *sums               // see Counter
 	gate   caller.ReadGate     // see direct.Client.Counted; nil is none
@@ -82,7 +83,8 @@ func open(ctx context.Context, cfg Config, connect func(context.Context, string)
 func newClient(cfg Config, cluster *caller.Caller, seen *caller.Seen, user *access.User) *Client {
 	c := &Client{cfg: cfg, caller: cluster, seen: seen, user: user, sums: new(sums)}
 	c.aside = &cacheaside.Cluster{Caller: cluster, Seen: seen, User: user}
-	c.loads = cacheaside.NewLoads(c.aside, cacheaside.LoadConfig{Report: c.logLoadError})
+	c.sender = cacheaside.NewSender(c.aside, nil)
+	c.loads = cacheaside.NewLoads(c.sender, cacheaside.LoadConfig{Strict: true, Report: c.logLoadError})
 	return c
 }
 

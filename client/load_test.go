@@ -148,3 +148,19 @@ func TestAStaleValueServesIfItsRefreshFails(t *testing.T) {
 		}
 	}
 }
+
+func TestARefreshThatFindsNoRowRemovesTheStaleValue(t *testing.T) {
+	t.Parallel()
+	_, c := startLocal(t, server.LocalConfig{})
+	must[uint64](t)(c.Set(t.Context(), "token", []byte("valid"), client.WithTTL(time.Hour)))
+	revoked := fmt.Errorf("the token is revoked: %w", client.ErrNotFound)
+	loader := client.Loader{TTL: time.Hour, Stale: time.Hour, Load: func(context.Context) ([]byte, error) { return nil, revoked }}
+	for range 2 {
+		if v, err := c.GetOrLoad(t.Context(), "token", loader); !errors.Is(err, revoked) {
+			t.Errorf("got %q, %v; want the loader's error", v.Bytes, err)
+		}
+	}
+	if v, err := c.Get(t.Context(), "token"); !errors.Is(err, client.ErrNotFound) {
+		t.Errorf("the key still has %q, %v", v.Bytes, err)
+	}
+}

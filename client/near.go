@@ -51,7 +51,7 @@ func (c *Client) Near(ctx context.Context, opts ...NearOption) (*Near, error) {
 	if err := c.aside.CheckNear(ctx, o.limits); err != nil {
 		return nil, err
 	}
-	n := &Near{client: c, cache: c.aside.StartNear(o.limits)}
+	n := &Near{client: c, cache: c.sender.StartNear(o.limits)}
 	select {
 	case <-n.cache.Ready():
 		return n, nil

@@ -1,60 +1,69 @@
 package cacheaside
 
 import (
-	"context"
 	"sync/atomic"
 )
 
 // call is one key of a flight. Any number of callers wait for it.
 type call struct {
-	flight *flight
-	// proof is the latest moment at which the coming result was not outdated.
-	proof   atomic.Uint64
-	lost    chan struct{} // closed when the lease has ended, so that there will be no later proof
-	done    chan struct{}
-	outcome Outcome // set before done is closed
+	key      string
+	replaces uint64
+	unleased bool
+	flight   *flight
+	index    map[string]*call // in which later callers find it, or nil. The mutex of the loads guards its contents
 
-	// Only the flight uses these.
-	Missing
-	token uint64 // of its lease, or 0
+	// proof is the latest moment at which the coming result was not outdated.
+	proof atomic.Uint64
+	// isBlocked says that it waits for another process or for the limit. Then nobody here can tell whether that ever ends.
+	isBlocked atomic.Bool
+	source    atomic.Pointer[frame] // once that has started
+
+	// The mutex of the loads guards these.
+	isImpatient bool // a caller waits for no other process any more
+	isWatching  bool // it will never load
+
+	done   chan struct{}
+	result result // set before done is closed
+
+	token uint64 // of its lease, or 0. Only the flight uses it
+}
+
+// result is how a call ends.
+type result struct {
+	Outcome
+	// isVoid says that there is no outcome. The callers try again.
+	isVoid bool
+	// waited is the patience that the call has cost a caller who tries again.
+	waited Patience
+	// failed is the source that has returned Err for all its keys, or nil.
+	failed *frame
+	// isPrivate says that Err comes from the context of the caller who gave the source.
+	isPrivate bool
 }
 
 func (c *call) isProvenFor(came Arrival) bool { return uint64(came) < c.proof.Load() }
 
-// await returns false if the caller needs another flight. An error needs no proof.
-func (c *call) await(ctx context.Context, came Arrival) (o Outcome, usable bool) {
-	lost := c.lost
-	for {
-		select {
-		case <-c.done:
-			return c.outcome, c.isProvenFor(came) || c.outcome.Err != nil && !c.outcome.Found
-		case <-ctx.Done():
-			return c.outcomeSoFar(ctx, came), true
-		case <-lost:
-			if !c.isProvenFor(came) {
-				return Outcome{}, false
-			}
-			lost = nil
-		}
-	}
-}
-
-// outcomeSoFar is for a caller whose context has ended. It may have waited for other keys until then.
-func (c *call) outcomeSoFar(ctx context.Context, came Arrival) Outcome {
-	select {
-	case <-c.done:
-		if c.isProvenFor(came) {
-			return c.outcome
-		}
-	default:
-	}
-	return Outcome{Err: GaveUp(ctx)}
-}
-
 func keysOf(calls []*call) []string {
 	keys := make([]string, len(calls))
 	for i, c := range calls {
-		keys[i] = c.Key
+		keys[i] = c.key
 	}
 	return keys
+}
+
+func itemsOf(calls []*call) []*item {
+	items := make([]*item, len(calls))
+	for i, c := range calls {
+		items[i] = &item{key: c.key, replaces: c.replaces, token: c.token}
+	}
+	return items
+}
+
+func withLease(calls []*call) (leased []*call) {
+	for _, c := range calls {
+		if c.token != 0 {
+			leased = append(leased, c)
+		}
+	}
+	return leased
 }

@@ -1,14 +1,19 @@
 package cacheaside
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
+	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 // ErrBypassed is the error of a request that a [Guard] has not sent.
@@ -19,7 +24,7 @@ func IsOutage(err error) bool {
 	return errors.Is(err, op.ErrUnavailable) || errors.Is(err, op.ErrUnknownOutcome)
 }
 
-// Guard is a circuit breaker for each group. Once a request has got no answer in time, later ones fail at once, until a probe in the
+// Guard is a circuit breaker for each group. Once a group has been silent for too long, its requests fail at once, until a probe in the
 // background succeeds. A group that only takes no writes still serves reads. A nil Guard lets all requests wait.
 type Guard struct {
 	cluster *Cluster
@@ -27,24 +32,37 @@ type Guard struct {
 	ctx     context.Context // of the probes
 	stop    context.CancelFunc
 	probes  sync.WaitGroup
-	count   atomic.Int64 // of outages; it spares most requests the lock
 
-	mu      sync.Mutex
-	outages map[outage]bool // each has a probe; false: it is only suspected
+	mu       sync.Mutex
+	circuits map[route]*circuit
 }
 
-// outage is a group that fails either all requests, or only writes.
-type outage struct {
+// route is either the reads or the writes of a group.
+type route struct {
 	group  uint64
 	writes bool
 }
 
-// byteTime is how much longer a write may take for each byte of its values.
-const byteTime = 100 * time.Nanosecond
+// circuit is the state of a route.
+type circuit struct {
+	route
+	answers atomic.Uint64
 
-// NewGuard returns a guard that gives a small request so much time.
+	// The guard's mutex guards these.
+	isOpen   bool // requests fail at once
+	isProbed bool
+}
+
+const (
+	// byteTime is how much longer a write may take for each byte of its values.
+	byteTime = 100 * time.Nanosecond
+	// silentTicks is in how many parts silence is counted. A process that stalls counts only one for that time.
+	silentTicks = 10
+)
+
+// NewGuard returns a guard that lets a group be silent for so long.
 func NewGuard(cluster *Cluster, timeout time.Duration) *Guard {
-	g := &Guard{cluster: cluster, timeout: timeout, outages: map[outage]bool{}}
+	g := &Guard{cluster: cluster, timeout: timeout, circuits: map[route]*circuit{}}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	return g
 }
@@ -57,115 +75,158 @@ func (g *Guard) Close() {
 	g.probes.Wait()
 }
 
-// Reader is the [Cluster] or a [Near] cache.
-type Reader interface {
-	Read(ctx context.Context, key string) (Entry, error)
-	ReadMany(ctx context.Context, keys []string) []Outcome
-}
-
-// Read is that of r, under the guard.
-func (g *Guard) Read(ctx context.Context, r Reader, key string) (Entry, error) {
-	if g.bypasses(key, false) {
-		return Entry{}, ErrBypassed
-	}
-	bounded, cancel := g.bound(ctx, 1, 0, 0)
-	defer cancel()
-	e, err := r.Read(bounded, key)
-	if err != nil {
-		g.note(ctx, key, false, err)
-	}
-	return e, err
-}
-
-// ReadMany is that of r, under the guard.
-func (g *Guard) ReadMany(ctx context.Context, r Reader, keys []string) []Outcome {
-	outcomes := make([]Outcome, len(keys))
-	asked := make([]string, 0, len(keys))
-	positions := make([]int, 0, len(keys))
-	for i, key := range keys {
-		if g.bypasses(key, false) {
-			outcomes[i].Err = ErrBypassed
-			continue
-		}
-		asked = append(asked, key)
-		positions = append(positions, i)
-	}
-	bounded, cancel := g.bound(ctx, len(asked), 0, 0)
-	defer cancel()
-	for n, o := range r.ReadMany(bounded, asked) {
-		outcomes[positions[n]] = o
-		if o.Err != nil {
-			g.note(ctx, asked[n], false, o.Err)
+// KnowsOutage reports whether any group is down.
+func (g *Guard) KnowsOutage() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, c := range g.circuits {
+		if c.isOpen {
+			return true
 		}
 	}
-	return outcomes
+	return false
 }
 
-// bound returns the context of a step that has so many keys and bytes, and that waits on purpose.
-func (g *Guard) bound(ctx context.Context, keys, bytes int, wait time.Duration) (context.Context, context.CancelFunc) {
+// Write calls write for parts of keys, each of one group. So a group that is down delays no other one. bytes is the size of the values. The
+// error is that of any part. Near caches forget the keys in any case.
+func (g *Guard) Write(ctx context.Context, keys []string, bytes int, write func(ctx context.Context, keys []string) error) error {
+	byGroup := map[uint64][]string{}
+	for _, key := range keys {
+		group := g.cluster.groupOf(key)
+		byGroup[group] = append(byGroup[group], key)
+	}
+	errs := make([]error, len(byGroup))
+	tasks.InParallel(slices.Collect(maps.Values(byGroup)), func(i int, ofGroup []string) {
+		for part := range slices.Chunk(ofGroup, op.MaxKeys) {
+			err := g.do(ctx, part[0], true, time.Duration(bytes)*byteTime, func(ctx context.Context) error { return write(ctx, part) })
+			errs[i] = cmp.Or(errs[i], err)
+			if err != nil {
+				g.cluster.Wrote(part...)
+			}
+		}
+	})
+	return cmp.Or(errs...)
+}
+
+// do calls send, unless the group of key is down. grace is how long the request may take on purpose.
+func (g *Guard) do(ctx context.Context, key string, writes bool, grace time.Duration, send func(context.Context) error) error {
 	if g == nil {
-		return ctx, func() {}
+		return send(ctx)
 	}
-	batches := time.Duration(1 + keys/op.MaxKeys)
-	return context.WithTimeout(ctx, batches*g.timeout+time.Duration(bytes)*byteTime+wait)
+	c, isDown := g.circuitOf(route{g.cluster.groupOf(key), writes})
+	if isDown {
+		return ErrBypassed
+	}
+	wasSilent, err := g.untilSilent(ctx, c, grace, send)
+	if !IsOutage(err) {
+		c.answers.Add(1)
+	} else if !errors.Is(err, op.ErrLocked) {
+		g.suspect(c, key, wasSilent)
+	}
+	return err
 }
 
-func (g *Guard) bypasses(key string, writes bool) bool {
-	if g == nil || g.count.Load() == 0 {
-		return false
-	}
-	group := g.cluster.groupOf(key)
+func (g *Guard) circuitOf(r route) (c *circuit, isDown bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.outages[outage{group, false}] || writes && g.outages[outage{group, true}]
+	c = g.circuits[r]
+	if c == nil {
+		c = &circuit{route: r}
+		g.circuits[r] = c
+	}
+	reads := g.circuits[route{group: r.group}]
+	return c, c.isOpen || reads != nil && reads.isOpen
 }
 
-// note takes the error of a request. ctx is that of the caller. If that has ended first, the outage is only suspected. Without a probe,
-// callers with less time than the guard would fail as long as it lasts.
-func (g *Guard) note(ctx context.Context, key string, writes bool, err error) {
-	if g == nil || !IsOutage(err) {
-		return
+// errSilent ends the context of a request.
+var errSilent = errors.New("the group is silent")
+
+// untilSilent calls send, and ends it if the route answers no request for the guard's time. Otherwise the client's time limit holds.
+func (g *Guard) untilSilent(ctx context.Context, c *circuit, grace time.Duration, send func(context.Context) error) (wasSilent bool, err error) {
+	limit := grace + g.timeout + g.timeout/4
+	if limit > g.cluster.Caller.RequestTimeout() {
+		limited, stop := context.WithTimeout(ctx, limit)
+		defer stop()
+		ctx = limited
 	}
-	o := outage{g.cluster.groupOf(key), writes}
-	suspected := ctx.Err() != nil
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watchdog := time.AfterFunc(grace+g.timeout/silentTicks, func() {
+		g.awaitSilence(ctx, c)
+		cancel(errSilent)
+	})
+	defer watchdog.Stop()
+	err = send(ctx)
+	if !IsOutage(err) || !errors.Is(context.Cause(ctx), errSilent) {
+		return false, err
+	}
+	silence := op.Unavailable("group %d has not answered for %v: %v", c.group, g.timeout, err)
+	if errors.Is(err, op.ErrUnknownOutcome) {
+		silence.Kind = op.KindUnknown
+	}
+	return true, silence
+}
+
+// awaitSilence counts the ticks after the first one. It also returns when ctx ends.
+func (g *Guard) awaitSilence(ctx context.Context, c *circuit) {
+	seen := c.answers.Load()
+	for silent := 1; silent < silentTicks && ctx.Err() == nil; silent++ {
+		tasks.Pause(ctx, g.timeout/silentTicks)
+		runtime.Gosched() // an answer may wait behind thousands of goroutines, and a timer does not
+		answers := c.answers.Load()
+		if answers != seen {
+			seen = answers
+			silent = 0
+		}
+	}
+}
+
+// suspect probes a route whose request has failed. Unless the route was silent, that may have been the request's own trouble, or a caller
+// with less time than the guard. The probe then decides.
+func (g *Guard) suspect(c *circuit, key string, wasSilent bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	open, probed := g.outages[o]
 	if g.ctx.Err() != nil {
 		return
 	}
-	g.outages[o] = open || !suspected
-	if !probed {
-		g.count.Add(1)
-		g.probes.Go(func() { g.probe(o, key) })
+	c.isOpen = c.isOpen || wasSilent
+	if !c.isProbed {
+		c.isProbed = true
+		g.probes.Go(func() { g.probe(c, key, wasSilent) })
 	}
 }
 
-// probe ends an outage when the group answers. If the outage was only suspected, it begins with the first probe that fails.
-func (g *Guard) probe(o outage, key string) {
+// probe returns when the route answers.
+func (g *Guard) probe(c *circuit, key string, isOpen bool) {
 	var request op.Op = op.Stat{Key: []byte(key)}
-	if o.writes {
+	if c.writes {
 		request = op.RenewLoads{Keys: [][]byte{[]byte(key)}, Owner: rand.Uint64() | 1}
 	}
-	timeout := g.timeout
+	send := func(ctx context.Context) error {
+		_, err := g.cluster.do(ctx, request, g.cluster.options(op.Fresh))
+		return err
+	}
 	for failed := 0; ; failed++ {
-		ctx, cancel := context.WithTimeout(g.ctx, timeout)
-		_, err := g.cluster.do(ctx, request, op.Fresh)
-		cancel()
-		if !IsOutage(err) {
+		grace := time.Duration(0)
+		if isOpen { // enough to get past a silent node
+			grace = max(0, g.cluster.Caller.RequestTimeout()-2*g.timeout)
+		}
+		seen := c.answers.Load()
+		_, err := g.untilSilent(g.ctx, c, grace, send)
+		if !IsOutage(err) || c.answers.Load() != seen {
 			break
 		}
+		isOpen = true
 		g.mu.Lock()
-		g.outages[o] = true
+		c.isOpen = true
 		g.mu.Unlock()
 		closed := g.cluster.Caller.Pause(g.ctx, failed)
 		if closed != nil {
 			break
 		}
-		timeout = max(g.timeout, g.cluster.Caller.RequestTimeout()) // enough to get past a silent node
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	delete(g.outages, o)
-	g.count.Add(-1)
+	c.isOpen = false
+	c.isProbed = false
 }

@@ -1,58 +1,61 @@
 package cacheaside
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// Source loads the entries of keys, in their order. An entry that is not Found is not stored.
-type Source func(ctx context.Context, keys []string) ([]Entry, error)
+// Source loads the outcomes of keys, in their order. An entry that is not Found is not stored. The error concerns all keys.
+type Source func(ctx context.Context, keys []string) ([]Outcome, error)
 
 // Missing is a key that a caller wants to have loaded.
 type Missing struct {
 	Key      string
-	Replaces uint64 // as in op.Load
-	Unleased bool   // call the source without asking the cluster, and store nothing
+	Replaces uint64   // as in op.Load
+	Unleased bool     // call the source without asking the cluster, and store nothing
+	Waited   Patience // for earlier loads
 }
 
 // LoadConfig says how [Loads] deals with failures.
 type LoadConfig struct {
-	// Guard bounds the requests. With it, a load succeeds although the cluster fails. With nil, the cluster's errors are the result.
-	Guard *Guard
-	// Timeout bounds each call of a source. 0 is no bound.
+	// Strict makes the cluster's errors the result. It also cancels a source whose lease may have expired, or whose callers have left.
+	// Otherwise a load succeeds although the cluster fails.
+	Strict bool
+	// Timeout bounds each call of a source, and the wait for Limit. 0 is no bound, and needs Strict and no Limit.
 	Timeout time.Duration
+	// Limit may be nil.
+	Limit *Limit
 	// Report gets the errors that no caller gets.
-	Report func(error)
+	Report func(context.Context, error)
 }
 
 // Loads has the flights of one client or cache.
 type Loads struct {
 	LoadConfig
-	cluster *Cluster
+	sender  *Sender
 	ctx     context.Context // ends with Close
 	stop    context.CancelCauseFunc
 	clock   atomic.Uint64 // the last proof
 	flights sync.WaitGroup
 
 	mu         sync.Mutex
-	misses     map[string]*call // that callers can join
-	refreshes  map[string]*call // nobody joins these
+	calls      map[string]*call
+	singles    map[string]*call // beside a batch, for the callers whom another batch has failed
+	refreshed  map[string]bool  // keys that get no further refresh yet
 	refreshing int              // flights
 }
 
 // maxRefreshes is how many flights refresh stale values at a time. Beyond it, a value stays stale until a later read.
 const maxRefreshes = 256
 
-// NewLoads returns loads without a flight.
-func NewLoads(cluster *Cluster, cfg LoadConfig) *Loads {
-	l := &Loads{LoadConfig: cfg, cluster: cluster}
+// NewLoads returns loads without a flight. sender may be nil if all keys are Unleased.
+func NewLoads(sender *Sender, cfg LoadConfig) *Loads {
+	l := &Loads{LoadConfig: cfg, sender: sender, calls: map[string]*call{}, singles: map[string]*call{}, refreshed: map[string]bool{}}
 	l.ctx, l.stop = context.WithCancelCause(context.Background())
 	return l
 }
@@ -76,135 +79,88 @@ func (l *Loads) newProof() uint64 { return l.clock.Add(1) }
 
 // Load returns the outcomes of distinct keys, in their order. It passes on a panic of source. Callers share the bytes of an entry.
 func (l *Loads) Load(ctx context.Context, came Arrival, missing []Missing, source Source) []Outcome {
-	outcomes := make([]Outcome, len(missing))
-	frame := l.frameOf(ctx)
-	independent := frame.couldDeadlock(missing)
-	if independent && frame.depth >= maxNesting {
-		return slices.Repeat([]Outcome{{Err: errCycle}}, len(missing))
+	r := &request{loads: l, ctx: ctx, came: came, missing: slices.Clone(missing), source: source, frame: frameOf(ctx)}
+	err := r.frame.checkCycle(l, missing)
+	if err != nil {
+		return slices.Repeat([]Outcome{{Err: err}}, len(missing))
 	}
-	open := make([]int, len(missing))
-	for i := range open {
-		open[i] = i
-	}
-	for len(open) > 0 {
-		own := &flight{loads: l, source: source, independent: independent}
-		open = l.loadOnce(ctx, came, missing, open, own, outcomes)
-	}
-	return outcomes
+	return r.run()
 }
 
-// loadOnce fills the outcomes at the open positions. It returns those whose result has no proof for this caller.
-func (l *Loads) loadOnce(ctx context.Context, came Arrival, missing []Missing, open []int, own *flight, outcomes []Outcome) (unproven []int) {
-	calls := l.join(ctx, missing, open, own)
-	defer l.leave(calls)
-	for n, c := range calls {
-		outcome, usable := c.await(ctx, came)
-		if c.flight == own {
-			passOnPanic(outcome.Err)
-		}
-		if usable {
-			outcomes[open[n]] = outcome
-		} else {
-			unproven = append(unproven, open[n])
-		}
-	}
-	return unproven
-}
-
-// join returns a call for each open position. The new ones belong to the flight own.
-func (l *Loads) join(ctx context.Context, missing []Missing, open []int, own *flight) (calls []*call) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.misses == nil {
-		l.misses = map[string]*call{}
-	}
-	own.index = l.misses
-	if own.independent {
-		own.index = map[string]*call{}
-	}
-	for _, i := range open {
-		c := own.index[missing[i].Key]
-		if c == nil {
-			c = own.add(missing[i])
-		} else {
-			c.flight.joined.Send()
-		}
-		c.flight.callers++
-		calls = append(calls, c)
-	}
-	if len(own.calls) > 0 {
-		l.startLocked(ctx, own)
-	}
-	return calls
-}
-
-// leave ends the flights for which nobody waits any more.
-func (l *Loads) leave(calls []*call) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, c := range calls {
-		f := c.flight
-		f.callers--
-		if f.callers > 0 {
-			continue
-		}
-		f.cancel(nil)
-		if !f.refreshes {
-			f.detachLocked(f.calls...)
-		}
-	}
-}
-
-// startLocked gives the flight the values of ctx, but not its end.
-func (l *Loads) startLocked(ctx context.Context, f *flight) {
-	f.joined = tasks.NewSignal()
-	f.ctx, f.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
-	if l.ctx.Err() != nil {
-		f.cancel(caller.ErrClosed)
+func (l *Loads) startLocked(f *flight) {
+	switch {
+	case len(f.calls) == 0:
+	case l.ctx.Err() != nil:
 		go f.run() // it sends nothing
-		return
+	default:
+		l.flights.Go(f.run)
 	}
-	l.flights.Go(func() {
-		forget := context.AfterFunc(l.ctx, func() { f.cancel(caller.ErrClosed) })
-		defer forget()
-		defer f.cancel(nil)
-		f.run()
-	})
 }
 
-// Refresh loads stale keys again, in the background. It leaves out those that any process is refreshing already.
+// finish ends a call. Later callers of its key start another one.
+func (l *Loads) finish(c *call, r result) {
+	l.mu.Lock()
+	if c.index[c.key] == c {
+		delete(c.index, c.key)
+	}
+	l.mu.Unlock()
+	c.result = r
+	close(c.done)
+}
+
+// Refresh loads stale keys again, in the background. It leaves out those that any process is loading already.
 func (l *Loads) Refresh(ctx context.Context, stale []Missing, source Source) {
-	l.startRefresh(ctx, stale, source)
+	l.startRefresh(&request{loads: l, ctx: ctx, missing: stale, source: source})
 }
 
 // RefreshNow is Refresh for one key, and waits for it. It returns false if the stale value must serve. It passes on a panic of source.
-func (l *Loads) RefreshNow(ctx context.Context, stale Missing, source Source) (e Entry, refreshed bool) {
-	came := l.Arrive()
-	calls := l.startRefresh(ctx, []Missing{stale}, source)
+func (l *Loads) RefreshNow(ctx context.Context, stale Missing, source Source) (o Outcome, refreshed bool) {
+	r := &request{loads: l, ctx: ctx, missing: []Missing{stale}, source: source, frame: frameOf(ctx)}
+	calls := l.startRefresh(r)
 	if len(calls) == 0 {
-		return Entry{}, false
+		return Outcome{}, false
 	}
-	defer l.leave(calls)
-	outcome, _ := calls[0].await(ctx, came)
-	passOnPanic(outcome.Err)
-	return outcome.Entry, outcome.Found
+	r.frame.beginWait(calls)
+	defer r.leave(calls)
+	select {
+	case <-calls[0].done:
+	case <-ctx.Done():
+		return Outcome{}, false
+	}
+	o = calls[0].result.Outcome
+	passOnPanic(o.Err)
+	return o, o.Found || o.IsGone
 }
 
-func (l *Loads) startRefresh(ctx context.Context, stale []Missing, source Source) []*call {
+func (l *Loads) startRefresh(r *request) []*call {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.refreshes == nil {
-		l.refreshes = map[string]*call{}
-	}
-	f := &flight{loads: l, source: source, index: l.refreshes, refreshes: true, callers: 1}
-	for _, m := range stale {
-		if l.refreshing < maxRefreshes && cmp.Or(l.refreshes[m.Key], l.misses[m.Key]) == nil {
-			f.add(m)
+	var f *flight
+	for _, m := range r.missing {
+		if l.refreshing >= maxRefreshes || l.refreshed[m.Key] || l.calls[m.Key] != nil {
+			continue
 		}
+		if f == nil {
+			f = newFlight(r)
+		}
+		l.refreshed[m.Key] = true
+		f.addLocked(m, l.calls)
 	}
-	if len(f.calls) > 0 {
-		l.refreshing++
-		l.startLocked(ctx, f)
+	if f == nil {
+		return nil
 	}
+	f.refreshes = true
+	f.callers.Add(1)
+	l.refreshing++
+	l.startLocked(f)
 	return f.calls
+}
+
+func (l *Loads) endRefresh(calls []*call) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, c := range calls {
+		delete(l.refreshed, c.key)
+	}
+	l.refreshing--
 }

@@ -17,6 +17,7 @@ import (
 type Near struct {
 	NearConfig
 	cluster *Cluster
+	sender  *Sender
 	begun   time.Time // monotonic times count from here
 	seed    maphash.Seed
 	shards  [nearShards]nearShard
@@ -26,7 +27,9 @@ type Near struct {
 	ended   chan struct{}
 
 	mu     sync.Mutex
-	groups map[uint64]*nearGroup
+	groups map[uint64]*heardGroup // whose feeds it follows
+	// feeds has the last feed of each group, also after its end.
+	feeds map[uint64]uint64
 }
 
 // NearConfig has the limits of a [Near].
@@ -43,8 +46,8 @@ const (
 	MinNearAge       = 100 * time.Millisecond
 )
 
-// CheckNear returns why the client cannot have a near cache. It asks the cluster, because the feed would try for ever.
-func (c *Cluster) CheckNear(ctx context.Context, cfg NearConfig) error {
+// Check returns an error that names the wrong limit, or nil.
+func (cfg NearConfig) Check() error {
 	const maxAge = op.MaxBound * time.Millisecond
 	switch {
 	case cfg.MaxAge < MinNearAge || cfg.MaxAge > maxAge:
@@ -52,16 +55,25 @@ func (c *Cluster) CheckNear(ctx context.Context, cfg NearConfig) error {
 	case cfg.Bytes < nearShards:
 		return op.Invalid("bytes", "is %d; it must be %d at least", cfg.Bytes, nearShards)
 	}
-	_, err := c.do(ctx, op.Follow{Key: []byte(cfg.Prefix), Prefix: true, Limit: 1}, op.Local)
+	return nil
+}
+
+// CheckNear returns why the client cannot have a near cache. It asks the cluster, because the feed would try for ever.
+func (c *Cluster) CheckNear(ctx context.Context, cfg NearConfig) error {
+	if err := cfg.Check(); err != nil {
+		return err
+	}
+	_, err := c.do(ctx, op.Follow{Key: []byte(cfg.Prefix), Prefix: true, Limit: 1}, c.options(op.Local))
 	return err
 }
 
 // StartNear returns a near cache, which keeps the entries of a group once it follows its feed.
-func (c *Cluster) StartNear(cfg NearConfig) *Near {
+func (s *Sender) StartNear(cfg NearConfig) *Near {
+	c := s.cluster
 	ctx, stop := context.WithCancel(context.Background())
 	n := &Near{
-		NearConfig: cfg, cluster: c, begun: time.Now(), seed: maphash.MakeSeed(), stop: stop,
-		ready: make(chan struct{}), ended: make(chan struct{}), groups: map[uint64]*nearGroup{},
+		NearConfig: cfg, cluster: c, sender: s, begun: time.Now(), seed: maphash.MakeSeed(), stop: stop,
+		ready: make(chan struct{}), ended: make(chan struct{}), groups: map[uint64]*heardGroup{}, feeds: map[uint64]uint64{},
 	}
 	for i := range n.shards {
 		n.shards[i].most = cfg.Bytes / nearShards
@@ -106,28 +118,50 @@ func (n *Near) Find(key string) (e Entry, kept bool) {
 	return x.entry(monotonic), true
 }
 
-// Read is [Cluster.Read], and keeps the entry. Concurrent callers share a request.
+// FindLast returns the entry that a key had when its group fell silent, or the one of [Near.Revise]. Another client may have changed the key
+// since. An entry is not returned once the group has been heard again.
+func (n *Near) FindLast(key string) (e Entry, kept bool) {
+	monotonic, _ := n.now()
+	x := n.shardOf(key).findUnexpired(key, monotonic)
+	if x == nil || !x.found {
+		return Entry{}, false
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return x.entry(monotonic), x.group.feed == n.feeds[n.cluster.groupOf(key)]
+}
+
+// Revise replaces the entry for FindLast with a loaded one, so that it never returns an older row than a caller has got.
+func (n *Near) Revise(key string, e Entry) {
+	monotonic, wall := n.now()
+	var next *nearValue
+	if e.isStored() {
+		next = newNearValue(e, monotonic)
+	}
+	n.shardOf(key).revise(key, next, monotonic, wall)
+}
+
+// Read is [Sender.Read], and keeps the entry. Concurrent callers share a request.
 func (n *Near) Read(ctx context.Context, key string) (Entry, error) {
 	return n.reads.await(ctx, key, n.MaxAge, func(ctx context.Context) (Entry, error) {
 		began := n.beginRead(key)
-		e, index, err := n.cluster.read(ctx, key)
-		if err == nil {
-			n.keep(key, e, began, index)
+		o, index := n.sender.read(ctx, key)
+		if o.Err == nil {
+			n.keep(key, o.Entry, began, index)
 		}
-		return e, err
+		return o.Entry, o.Err
 	})
 }
 
-// ReadMany is [Cluster.ReadMany], and keeps the entries.
+// ReadMany is [Sender.ReadMany], and keeps the entries.
 func (n *Near) ReadMany(ctx context.Context, keys []string) []Outcome {
 	began := make([]readStart, len(keys))
 	for i, key := range keys {
 		began[i] = n.beginRead(key)
 	}
-	outcomes, indexes := n.cluster.readMany(ctx, keys)
+	outcomes, indexes := n.sender.readMany(ctx, keys)
 	for i, o := range outcomes {
 		if o.Err == nil {
-			o.Bytes = slices.Clone(o.Bytes) // one value must not pin the memory of the whole answer
 			n.keep(keys[i], o.Entry, began[i], indexes[i])
 		}
 	}
@@ -150,15 +184,12 @@ func (n *Near) keep(key string, e Entry, began readStart, index uint64) {
 	if !strings.HasPrefix(key, n.Prefix) {
 		return
 	}
-	x := &nearValue{bytes: e.Bytes, version: e.Version, found: e.Found}
-	x.used.Store(began.monotonic / usedStep)
-	if e.TTL > 0 {
-		x.ends = began.monotonic + int64(e.TTL)
-	}
+	x := newNearValue(e, began.monotonic)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	x.group = n.groups[n.cluster.groupOf(key)]
-	if x.group != nil && x.group.heard.Current([]byte(key), index, x.version) {
+	g := n.groups[n.cluster.groupOf(key)]
+	if g != nil && g.heard.Current([]byte(key), index, x.version) {
+		x.group = g.values
 		n.shardOf(key).put(key, x, began.ownWrites)
 	}
 }
@@ -198,12 +229,24 @@ func (c *Cluster) Sent(o op.Op) {
 	}
 }
 
-// Wrote is Sent for a write of one key.
-func (c *Cluster) Wrote(key string) {
+// Wrote is Sent for a write of some keys.
+func (c *Cluster) Wrote(keys ...string) {
 	for _, n := range c.nears.list() {
-		if strings.HasPrefix(key, n.Prefix) {
-			n.shardOf(key).noteOwnWrite(key)
+		for _, key := range keys {
+			if strings.HasPrefix(key, n.Prefix) {
+				n.shardOf(key).noteOwnWrite(key)
+			}
+			n.reads.detach(key)
 		}
-		n.reads.detach(key)
+	}
+}
+
+// Cleared is Wrote for all keys with a prefix.
+func (c *Cluster) Cleared(prefix string) {
+	for _, n := range c.nears.list() {
+		for i := range n.shards {
+			n.shards[i].noteOwnClear(prefix)
+		}
+		n.reads.detachAll()
 	}
 }

@@ -1,6 +1,7 @@
 package cacheaside
 
 import (
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -10,10 +11,16 @@ import (
 
 // This file follows the change feed for a near cache. See docs/decisions/0045-feed.md.
 
-// nearGroup is a group of whose changes this process hears. When it may have missed some, another one takes its place. Then nobody uses the values
-// any more that belong to it.
+// heardGroup is a group of whose changes this process hears.
+type heardGroup struct {
+	heard  *caller.Heard
+	values *nearGroup
+}
+
+// nearGroup is what the values of a group share. When the process may have missed changes, another one takes its place. Then nobody uses the
+// values any more that belong to it. They keep it alive, so it is small.
 type nearGroup struct {
-	heard *caller.Heard
+	feed  uint64   // a random number for each time that the group is heard
 	until nearTime // until then, its values may be used
 }
 
@@ -36,7 +43,8 @@ type nearListener struct{ *Near }
 func (n nearListener) Hear(group, since uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.groups[group] = &nearGroup{heard: caller.NewHeard(since)}
+	n.feeds[group] = rand.Uint64()
+	n.groups[group] = &heardGroup{heard: caller.NewHeard(since), values: &nearGroup{feed: n.feeds[group]}}
 }
 
 func (n nearListener) Changed(group uint64, events []op.Event) {
@@ -52,7 +60,7 @@ func (n nearListener) Complete(group uint64, until time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	until = until.Add(n.MaxAge)
-	n.groups[group].until.set(int64(until.Sub(n.begun)), until.UnixNano())
+	n.groups[group].values.until.set(int64(until.Sub(n.begun)), until.UnixNano())
 }
 
 // Miss also concerns the groups to which keys of this one may have belonged.
@@ -67,11 +75,11 @@ func (n nearListener) Miss(group uint64) {
 func (n *Near) missAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for id, g := range n.groups {
-		next := &nearGroup{heard: g.heard}
-		next.until.set(g.until.monotonic.Load(), g.until.wall.Load())
-		g.until.set(0, 0)
-		n.groups[id] = next
+	for _, g := range n.groups {
+		old := g.values
+		g.values = &nearGroup{feed: old.feed}
+		g.values.until.set(old.until.monotonic.Load(), old.until.wall.Load())
+		old.until.set(0, 0)
 	}
 }
 

@@ -1,7 +1,9 @@
 package cacheaside
 
 import (
+	"bytes"
 	"hash/maphash"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,16 +42,24 @@ const (
 	nearSample = 8
 )
 
+// newNearValue copies the bytes, which would otherwise keep the whole answer alive. The entry is from the time read.
+func newNearValue(e Entry, read int64) *nearValue {
+	x := &nearValue{bytes: bytes.Clone(e.Bytes), version: e.Version, found: e.Found}
+	x.used.Store(read / usedStep)
+	if e.TTL > 0 {
+		x.ends = read + int64(e.TTL)
+	}
+	return x
+}
+
 func (n *Near) shardOf(key string) *nearShard {
 	return &n.shards[maphash.String(n.seed, key)%nearShards]
 }
 
 // find returns the value of a key if it may be used at a time.
 func (s *nearShard) find(key string, monotonic, wall int64) *nearValue {
-	s.mu.RLock()
-	x := s.values[key]
-	s.mu.RUnlock()
-	if x == nil || x.ends != 0 && monotonic >= x.ends || !x.group.until.isAfter(monotonic, wall) {
+	x := s.findUnexpired(key, monotonic)
+	if x == nil || !x.group.until.isAfter(monotonic, wall) {
 		return nil
 	}
 	if step := monotonic / usedStep; x.used.Load() != step {
@@ -58,15 +68,25 @@ func (s *nearShard) find(key string, monotonic, wall int64) *nearValue {
 	return x
 }
 
+func (s *nearShard) findUnexpired(key string, monotonic int64) *nearValue {
+	s.mu.RLock()
+	x := s.values[key]
+	s.mu.RUnlock()
+	if x == nil || x.ends != 0 && monotonic >= x.ends {
+		return nil
+	}
+	return x
+}
+
 func (x *nearValue) entry(monotonic int64) Entry {
-	v := Entry{Bytes: x.bytes, Version: x.version, Found: x.found}
+	v := Entry{Bytes: x.bytes[:len(x.bytes):len(x.bytes)], Version: x.version, Found: x.found}
 	if x.ends != 0 {
 		v.TTL = max(time.Duration(x.ends-monotonic).Truncate(time.Millisecond), time.Millisecond)
 	}
 	return v
 }
 
-func costOf(key string, x *nearValue) int { return nearCost + len(key) + len(x.bytes) }
+func costOf(key string, x *nearValue) int { return nearCost + len(key) + cap(x.bytes) }
 
 // put takes the count of own writes from before the read.
 func (s *nearShard) put(key string, x *nearValue, ownWrites uint64) {
@@ -75,6 +95,25 @@ func (s *nearShard) put(key string, x *nearValue, ownWrites uint64) {
 	if s.ownWrites.Load() != ownWrites {
 		return
 	}
+	s.putLocked(key, x)
+}
+
+// revise replaces a value that may no longer be used, by one that may not be used either. With nil, it only removes it.
+func (s *nearShard) revise(key string, next *nearValue, monotonic, wall int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	x := s.values[key]
+	switch {
+	case x == nil || x.group.until.isAfter(monotonic, wall):
+	case next == nil:
+		s.removeLocked(key)
+	default:
+		next.group = &nearGroup{feed: x.group.feed}
+		s.putLocked(key, next)
+	}
+}
+
+func (s *nearShard) putLocked(key string, x *nearValue) {
 	s.removeLocked(key)
 	cost := costOf(key, x)
 	if cost > s.most {
@@ -86,7 +125,7 @@ func (s *nearShard) put(key string, x *nearValue, ownWrites uint64) {
 	if s.values == nil {
 		s.values = map[string]*nearValue{}
 	}
-	s.values[key] = x
+	s.values[strings.Clone(key)] = x // the key may be a part of a larger string
 	s.bytes += cost
 }
 
@@ -119,6 +158,17 @@ func (s *nearShard) noteOwnWrite(key string) {
 	defer s.mu.Unlock()
 	s.ownWrites.Add(1)
 	s.removeLocked(key)
+}
+
+func (s *nearShard) noteOwnClear(prefix string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ownWrites.Add(1)
+	for key := range s.values {
+		if strings.HasPrefix(key, prefix) {
+			s.removeLocked(key)
+		}
+	}
 }
 
 func (s *nearShard) removeAll() {

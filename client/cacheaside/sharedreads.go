@@ -76,6 +76,12 @@ func (s *sharedReads) detach(key string) {
 	delete(s.byKey, key)
 }
 
+func (s *sharedReads) detachAll() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	clear(s.byKey)
+}
+
 func (s *sharedReads) removeLocked(key string, r *sharedRead) {
 	if s.byKey[key] == r {
 		delete(s.byKey, key)

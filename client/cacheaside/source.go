@@ -28,9 +28,16 @@ type panicked struct{ *PanicError }
 
 func (p panicked) Unwrap() error { return p.PanicError }
 
+// ownPanic does not unwrap err, since a wrapped panic is that of another source.
+func ownPanic(err error) (p panicked, isPanic bool) {
+	p, isPanic = err.(panicked)
+	return p, isPanic
+}
+
 // passOnPanic panics in the goroutine of the caller whose source has done so.
 func passOnPanic(err error) {
-	if p, isPanic := err.(panicked); isPanic {
+	p, isPanic := ownPanic(err)
+	if isPanic {
 		panic(p.PanicError)
 	}
 }
@@ -39,12 +46,12 @@ var errGoexit = errors.New("the loader has ended its goroutine")
 
 // sourceResult is what a source has returned.
 type sourceResult struct {
-	entries []Entry
-	err     error
+	outcomes []Outcome
+	err      error
 }
 
-// start calls the source in a goroutine, which nobody waits for: a source may ignore its context.
-func (s Source) start(ctx context.Context, keys []string) <-chan sourceResult {
+// start calls the source in a goroutine, which nobody waits for: a source may ignore its context. It calls ended after the source.
+func (s Source) start(ctx context.Context, keys []string, ended func()) <-chan sourceResult {
 	results := make(chan sourceResult, 1)
 	go func() {
 		result := sourceResult{err: errGoexit}
@@ -53,9 +60,10 @@ func (s Source) start(ctx context.Context, keys []string) <-chan sourceResult {
 			if value != nil {
 				result.err = panicked{&PanicError{Value: value, Stack: debug.Stack()}}
 			}
+			ended()
 			results <- result
 		}()
-		result.entries, result.err = s(ctx, keys)
+		result.outcomes, result.err = s(ctx, keys)
 		if foreign, isPanic := result.err.(panicked); isPanic {
 			result.err = foreign.PanicError
 		}

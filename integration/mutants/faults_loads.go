@@ -1,8 +1,11 @@
 package main
 
-const cacheModel = "TestSimNoCallerGetsARowThatWasInvalidatedBeforeItCame"
+const (
+	cacheModel = "TestSimNoCallerGetsARowThatWasInvalidatedBeforeItCame"
+	cacheRules = "TestSimLoadsFollowTheirRules"
+)
 
-// loadFaults let a cache store or serve a row that was invalidated.
+// loadFaults let a cache store or serve a row that was invalidated, or load one too often or too late.
 var loadFaults = []fault{
 	{
 		name: "idledelete", what: "The delete of an absent key never reaches the log.",
@@ -23,6 +26,31 @@ var loadFaults = []fault{
 		name: "scriptdelete", what: "A Redis script or transaction leaves the lease of an absent key.",
 		edits: []edit{{`return e.deleted && !e.present && e.wasAbsent()`, `return false`}},
 		nets:  []net{{"TestSimRedisCommandsWinOverALoad"}},
+	},
+	{
+		name: "deletelease", what: "A delete removes a lasting lease.",
+		edits: []edit{{`if !lease.lasting {`, `if true {`}},
+		nets:  []net{{"TestSimTheLoadAfterADeleteBeginsWhenTheOldOneHasEnded"}},
+	},
+	{
+		name: "convoy", what: "Processes take turns at a row that is never stored.",
+		edits: []edit{{`isImpatient := m.Waited >= NoPatience`, `isImpatient := false`}},
+		nets:  []net{{cacheRules}},
+	},
+	{
+		name: "batcherror", what: "A caller takes the error of a batch that has other keys.",
+		edits: []edit{{`return res.failed == nil || r.wasFailed || r.hasAllKeysOf(res.failed)`, `return true`}},
+		nets:  []net{{cacheRules}},
+	},
+	{
+		name: "nestedwait", what: "A loader waits for a load that waits for it.",
+		edits: []edit{{`if leadsBack[source] {`, `if false {`}},
+		nets:  []net{{cacheRules}},
+	},
+	{
+		name: "clearloads", what: "Clear leaves the loads that are under way.",
+		edits: []edit{{`g.records.Leases().Outdate(o.Covers)`, `_ = o`}},
+		nets:  []net{{cacheModel}},
 	},
 	{
 		name: "nearownwrite", what: "A near cache keeps the answer to a read that overlapped a write of its client.",

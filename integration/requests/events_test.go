@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/client/direct"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/compat"
 )
 
 // outboxWorkflow has an event for each item. Its key is the item's name.
@@ -201,11 +202,20 @@ func httpStream(b *batch) error {
 // loadsWorkflow has a key for each item. Only the Go client can load them.
 var loadsWorkflow = workflow{name: "loads", steps: []step{
 	{name: "fail", covers: "renew-loads", viaGo: forEach(goFailToLoad)},
-	{name: "load", covers: "claim-loads", stores: true, viaGo: forEach(goLoad)},
-	{name: "await", covers: "await-loads", viaGo: forEach(goAwaitLoad)},
+	{name: "load", covers: "claim-loads claim-lasting", stores: true, viaGo: forEach(goLoad)},
+	{name: "await", covers: "await-loads watch-loads", viaGo: forEach(goAwaitLoad)},
 	{name: "near", covers: "follow-keys", viaGo: goNear},
-	{name: "delete", viaGo: func(b *batch) error { return b.deleteKeys("") }},
+	{name: "clear", covers: "clear", viaGo: goClear},
 }}
+
+// goClear deletes the keys one by one where the cluster's level lacks the operation.
+func goClear(b *batch) error {
+	cluster := direct.Of(b.client).CacheAside()
+	if !compat.At(cluster.Caller.Map().FeatureLevel).LastingLoads {
+		return b.deleteKeys("")
+	}
+	return cluster.Clear(b.ctx, b.prefix)
+}
 
 var errNoSource = errors.New("the source is down")
 
@@ -224,7 +234,12 @@ func goLoad(b *batch, i int) error {
 
 // goAwaitLoad sends the operation by itself, since a client sends it only while another one loads.
 func goAwaitLoad(b *batch, i int) error {
-	res, err := direct.Of(b.client).Ask(b.ctx, op.AwaitLoads{Loads: []op.Load{{Key: []byte(b.name(i))}}, Wait: op.MaxWait}, client.Session)
+	loads := []op.Load{{Key: []byte(b.name(i))}}
+	var request op.Op = op.AwaitLoads{Loads: loads, Wait: op.MaxWait}
+	if i%2 == 1 && compat.At(direct.Of(b.client).CacheAside().Caller.Map().FeatureLevel).LastingLoads {
+		request = op.WatchLoads{Loads: loads, Tokens: []uint64{1}, Wait: op.MaxWait}
+	}
+	res, err := direct.Of(b.client).Ask(b.ctx, request, client.Session)
 	if err := want(len(res.Items), 1, err); err != nil {
 		return err
 	}

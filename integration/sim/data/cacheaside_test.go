@@ -149,7 +149,9 @@ func (m *cacheModel) update(random *rand.Rand, key string) {
 	value := row.committed.Add(1)
 	cl, rows := m.anyProcess(random)
 	var err error
-	switch random.IntN(3) {
+	switch random.IntN(4) {
+	case 3:
+		err = rows.Clear(ctx, key)
 	case 0:
 		err = rows.Delete(ctx, key)
 	case 1:

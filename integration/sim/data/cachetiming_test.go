@@ -118,8 +118,11 @@ func TestSimReadsBypassAClusterThatIsDown(t *testing.T) {
 				if _, err := rows.Get(t.Context(), "k", nil); !errors.Is(err, client.ErrUnavailable) {
 					t.Errorf("a read without a loader: %v", err)
 				}
-				if rows.Delete(t.Context(), "k") == nil || rows.Set(t.Context(), "other", "") == nil {
-					t.Error("a write has succeeded without the cluster")
+				began = time.Now()
+				for _, err := range []error{rows.Delete(t.Context(), "k"), rows.Set(t.Context(), "other", ""), rows.Clear(t.Context(), "k")} {
+					if !errors.Is(err, client.ErrUnavailable) || time.Since(began) > 0 {
+						t.Errorf("a write without the cluster: %v after %v", err, time.Since(began))
+					}
 				}
 
 				c.Fabric.HealAll()
@@ -130,11 +133,13 @@ func TestSimReadsBypassAClusterThatIsDown(t *testing.T) {
 	}
 }
 
-func TestSimACallerAfterADeleteDoesNotWaitForTheOldLoad(t *testing.T) {
+func TestSimTheLoadAfterADeleteBeginsWhenTheOldOneHasEnded(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		rows, other := newRows(c, 0, cache.Config{}), newRows(c, 1, cache.Config{})
 		defer rows.Close()
 		defer other.Close()
+		third := newRows(c, 2, cache.Config{})
+		defer third.Close()
 		var early sync.WaitGroup
 		early.Go(func() { wantRow(t, rows, rowAfter(30*time.Second, "old"), "old", time.Minute) })
 		time.Sleep(time.Second)
@@ -143,9 +148,17 @@ func TestSimACallerAfterADeleteDoesNotWaitForTheOldLoad(t *testing.T) {
 		if err := other.Delete(t.Context(), "k"); err != nil {
 			t.Fatal(err)
 		}
-		wantRow(t, rows, rowAfter(0, "new"), "new", 2*atOnce)
+		deleted := time.Now()
+		load := func(context.Context) (string, error) {
+			return fmt.Sprint("after ", time.Since(deleted).Round(time.Second)), nil
+		}
+		for _, process := range []*cache.Cache[string]{rows, other, third} {
+			early.Go(func() { wantRow(t, process, load, "after 29s", 29*time.Second) })
+		}
 		early.Wait()
-		wantRow(t, other, nil, "new", atOnce)
+		if n := rows.Stats().Loads + other.Stats().Loads + third.Stats().Loads; n != 2 {
+			t.Errorf("%d loads, want 2", n)
+		}
 	})
 }
 
