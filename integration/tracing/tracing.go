@@ -1,4 +1,4 @@
-// Package tracing makes spans for OpenTelemetry of what a Ringraft client does. Copy it into your program. It is a module of its own, so
+// Package tracing makes spans for OpenTelemetry of what a Ringraft client or cache does. Copy it into your program. It is a module of its own, so
 // that programs without OpenTelemetry need not have it.
 package tracing
 
@@ -10,6 +10,7 @@ import (
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/ringraft/ringraft/cache"
 	"github.com/ringraft/ringraft/client"
 )
 
@@ -35,5 +36,28 @@ func With(tracer trace.Tracer) func(context.Context, client.Request) {
 			}
 		}
 		span.End(trace.WithTimestamp(end))
+	}
+}
+
+// OfCache returns a function for cache.Config.OnEvent. Hits, misses and errors become events of the caller's span, and each load becomes a
+// span below it. Keys are left out, since they may be secret.
+func OfCache(tracer trace.Tracer, name string) func(context.Context, cache.Event) {
+	named := attribute.String("cache.name", name)
+	return func(ctx context.Context, e cache.Event) {
+		switch e.Kind {
+		case cache.EventHit:
+			trace.SpanFromContext(ctx).AddEvent("cache hit", trace.WithAttributes(named, attribute.Bool("cache.near", e.Near), attribute.Bool("cache.stale", e.Stale)))
+		case cache.EventMiss:
+			trace.SpanFromContext(ctx).AddEvent("cache miss", trace.WithAttributes(named, attribute.Bool("cache.bypassed", e.Err != nil)))
+		case cache.EventError:
+			trace.SpanFromContext(ctx).RecordError(e.Err, trace.WithAttributes(named))
+		case cache.EventLoad:
+			end := time.Now()
+			_, span := tracer.Start(ctx, "cache load", trace.WithTimestamp(end.Add(-e.Took)), trace.WithAttributes(named, attribute.Int("cache.keys", e.Keys)))
+			if e.Err != nil {
+				span.SetStatus(codes.Error, e.Err.Error())
+			}
+			span.End(trace.WithTimestamp(end))
+		}
 	}
 }

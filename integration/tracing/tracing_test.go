@@ -1,7 +1,9 @@
 package tracing
 
 import (
+	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
+	"github.com/ringraft/ringraft/cache"
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/server"
 )
@@ -59,5 +62,38 @@ func TestASlowWriteHasSpansForItsStages(t *testing.T) {
 	}
 	if whole := spans.Ended()[3]; whole.Status().Code != codes.Error || whole.EndTime() != begun.Add(at) {
 		t.Errorf("%v until %v", whole.Status(), whole.EndTime())
+	}
+}
+
+func TestACacheShowsInTheSpanOfItsCaller(t *testing.T) {
+	t.Parallel()
+	spans := tracetest.NewSpanRecorder()
+	tracer := sdk.NewTracerProvider(sdk.WithSpanProcessor(spans)).Tracer("test")
+	cluster := client.Config{Endpoints: server.NewLocal(t, server.LocalConfig{}).Endpoints()}
+	users, err := cache.Dial[string](t.Context(), cluster, cache.Config{Timeout: time.Minute, OnEvent: OfCache(tracer, "users")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer users.Close()
+	ctx, page := tracer.Start(t.Context(), "page")
+	for range 2 {
+		if _, err := users.Get(ctx, "42", func(context.Context) (string, error) { return "ann", nil }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := users.Clear(ctx, ""); err == nil {
+		t.Error("a cache without a prefix was cleared")
+	}
+	page.End()
+	ended := spans.Ended()
+	if len(ended) != 2 || ended[0].Name() != "cache load" || ended[0].Parent().SpanID() != page.SpanContext().SpanID() {
+		t.Fatalf("the spans are %v, want a load below the page", ended)
+	}
+	var events []string
+	for _, e := range ended[1].Events() {
+		events = append(events, e.Name)
+	}
+	if want := []string{"cache miss", "cache hit", "exception"}; !slices.Equal(events, want) {
+		t.Errorf("the page has the events %q, want %q", events, want)
 	}
 }
