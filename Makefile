@@ -16,7 +16,7 @@ BUILD = -trimpath -pgo=$(PGO) $(VCS)
 SIMULATIONS = ./integration/sim/...
 PROCESSES = ./integration/process/... ./integration/redis ./integration/requests ./integration/deploy
 
-.PHONY: run help build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist programs image release check-chart clean
+.PHONY: run help build test test-packages test-processes race-simulations race-packages race-processes check check-release lint check-peers check-redisclients check-dumps check-tracing check-postgres check-browser fuzz fuzz-build mutants soak month flakes walks siege demo-jobs bench bench-build bench-micro bench-peers bench-front bench-tests profile plots dist programs image release check-chart clean
 
 # run starts an LRU cache of three nodes on this machine; its data stays in ./.ringraft. It builds without the profile, and so shares
 # Go's build cache with "go install" and with test.
@@ -232,6 +232,12 @@ check-tracing: ## test the spans for OpenTelemetry
 	go -C integration/tracing vet ./...
 	cd integration/tracing && go run $(STATICCHECK) ./...
 	go -C integration/tracing test $(if $(RACE),-race) ./...
+
+# check-postgres is check and test of the module that puts package cache before PostgreSQL. POSTGRES is the directory of its programs.
+check-postgres: ## test package cache in front of PostgreSQL
+	go -C integration/postgres vet ./...
+	cd integration/postgres && go run $(STATICCHECK) ./...
+	go -C integration/postgres test -count=1 -v ./... -postgres '$(POSTGRES)'
 
 # check-browser is check and test of the module that looks at the dashboard in Chromium. PICTURES=dir keeps what it has seen.
 check-browser: ## test the dashboard in Chromium
