@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/cache"
 	"github.com/ringraft/ringraft/integration/testkit/redisconn"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // TestSimRedisCommandsWinOverALoad: each way to delete an absent key has its own path, at a leader, a follower and a node without a replica.
@@ -58,7 +59,13 @@ func TestSimRedisCommandsWinOverALoad(t *testing.T) {
 			for i, tt := range tests {
 				name := fmt.Sprint(c.tag, node.ID, "-", i)
 				_, err := rows.Get(t.Context(), name, func(context.Context) (string, error) {
-					return "old", pipelineOn(conn, strings.NewReplacer("KEY", "row:"+name, "LONG", longScript), tt.commands)
+					err := pipelineOn(conn, strings.NewReplacer("KEY", "row:"+name, "LONG", longScript), tt.commands)
+					removesLease := strings.Contains(tt.commands, "set KEY") || strings.Contains(tt.commands, "LONG")
+					lease := c.Do(op.WatchLoads{Loads: []op.Load{{Key: []byte("row:" + name)}}, Tokens: []uint64{0}}, op.Linearizable).Items[0]
+					if tt.want == "new" && !removesLease && !lease.IsOutdatedLease() {
+						t.Errorf("%s at %s: another process need not wait for the old load", tt.commands, node.ID)
+					}
+					return "old", err
 				})
 				if err != nil {
 					t.Fatalf("%s at %s: %v", tt.commands, node.ID, err)

@@ -67,12 +67,13 @@ func (l *Leases) Outdate(matches func(prefix []byte) bool) { l.each(matches, l.o
 
 // EndIn is for a flush.
 func (l *Leases) EndIn(databases database.Set) {
-	l.end(func(prefix []byte) bool {
+	l.Outdate(func(prefix []byte) bool {
 		db, _ := database.Split(prefix)
 		return databases.Has(db)
 	})
 }
 
+// end removes even lasting leases, since the holder of a prefix lock relies on there being none.
 func (l *Leases) end(matches func(prefix []byte) bool) { l.each(matches, l.remove) }
 
 func (l *Leases) each(matches func(prefix []byte) bool, change func(lease *lru.Ref)) {
