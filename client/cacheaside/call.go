@@ -35,8 +35,8 @@ type result struct {
 	isVoid bool
 	// waited is the patience that the call has cost a caller who tries again.
 	waited Patience
-	// failed is the source that has returned Err for all its keys, or nil.
-	failed *frame
+	// isSourceError says that the source has returned Err for all its keys.
+	isSourceError bool
 	// isPrivate says that Err comes from the context of the caller who gave the source.
 	isPrivate bool
 }

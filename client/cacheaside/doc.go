@@ -21,7 +21,7 @@
 // older than the caller, or if it is the error of other keys or of another caller's context.
 //
 // Two kinds of calls run beside the key's own one, and store nothing. One is for a source that would wait for itself (nesting.go). The other
-// is for the callers of single keys whom a batch has failed, while the next batch has their key.
+// is for callers whom a batch has failed, while the next batch has their key.
 //
 // # Invariant
 //

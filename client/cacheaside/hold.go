@@ -113,9 +113,9 @@ func (h *hold) failureOf(ctx context.Context, err error) result {
 	_, isPanic := ownPanic(err)
 	isOfContext := !isPanic && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded))
 	if isOfContext && ctx.Err() != nil {
-		return result{Outcome: Outcome{Err: context.Cause(ctx)}, failed: h.frame}
+		return result{Outcome: Outcome{Err: context.Cause(ctx)}, isSourceError: true}
 	}
-	return result{Outcome: Outcome{Err: err}, failed: h.frame, isPrivate: isOfContext && h.request.ctx.Err() != nil}
+	return result{Outcome: Outcome{Err: err}, isSourceError: true, isPrivate: isOfContext && h.request.ctx.Err() != nil}
 }
 
 // reportLatePanic ends with a source that nobody waits for any more.

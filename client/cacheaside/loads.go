@@ -45,7 +45,7 @@ type Loads struct {
 
 	mu         sync.Mutex
 	calls      map[string]*call
-	singles    map[string]*call // beside a batch, for the callers whom another batch has failed
+	retries    map[string]*call // beside a batch, for the callers whom another batch has failed
 	refreshed  map[string]bool  // keys that get no further refresh yet
 	refreshing int              // flights
 }
@@ -55,7 +55,7 @@ const maxRefreshes = 256
 
 // NewLoads returns loads without a flight. sender may be nil if all keys are Unleased.
 func NewLoads(sender *Sender, cfg LoadConfig) *Loads {
-	l := &Loads{LoadConfig: cfg, sender: sender, calls: map[string]*call{}, singles: map[string]*call{}, refreshed: map[string]bool{}}
+	l := &Loads{LoadConfig: cfg, sender: sender, calls: map[string]*call{}, retries: map[string]*call{}, refreshed: map[string]bool{}}
 	l.ctx, l.stop = context.WithCancelCause(context.Background())
 	return l
 }

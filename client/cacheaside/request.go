@@ -14,10 +14,10 @@ type request struct {
 	source  Source
 	frame   *frame // the source that is the caller, or nil
 
-	// wasFailed says that the batch of another caller has failed one of its keys in an earlier round.
-	wasFailed bool
-	// concerns remembers whether it has all keys of such a batch.
-	concerns map[*frame]bool
+	// avoidsBatches says that the batch of another caller has failed one of its keys.
+	avoidsBatches bool
+	// coveredFlights caches hasAllKeysOf.
+	coveredFlights map[*flight]bool
 }
 
 func (r *request) run() []Outcome {
@@ -36,7 +36,6 @@ func (r *request) run() []Outcome {
 func (r *request) attempt(open []int, outcomes []Outcome) (again []int) {
 	calls := r.join(open)
 	defer r.leave(calls)
-	failed := false
 	for n, c := range calls {
 		i := open[n]
 		ended := r.await(c)
@@ -50,11 +49,10 @@ func (r *request) attempt(open []int, outcomes []Outcome) (again []int) {
 			outcomes[i] = Outcome{Err: GaveUp(r.ctx)}
 		default:
 			r.missing[i].Waited += c.result.waited
-			failed = failed || c.result.failed != nil && !c.result.isPrivate
+			r.avoidsBatches = r.avoidsBatches || c.result.isSourceError && !c.result.isPrivate
 			again = append(again, i)
 		}
 	}
-	r.wasFailed = r.wasFailed || failed
 	return again
 }
 
@@ -87,23 +85,23 @@ func (r *request) accepts(c *call, m *Missing) bool {
 	case res.isPrivate:
 		return false
 	}
-	return res.failed == nil || r.wasFailed || r.hasAllKeysOf(res.failed)
+	return !res.isSourceError || r.hasAllKeysOf(c.flight)
 }
 
-// hasAllKeysOf reports whether the caller's own source would have met the same trouble.
-func (r *request) hasAllKeysOf(source *frame) bool {
-	if len(source.keys) == 1 {
+// hasAllKeysOf reports whether the caller's own source would meet any error that the flight's does.
+func (r *request) hasAllKeysOf(f *flight) bool {
+	if len(f.calls) == 1 {
 		return true
 	}
-	concerns, known := r.concerns[source]
+	hasAll, known := r.coveredFlights[f]
 	if !known {
-		if r.concerns == nil {
-			r.concerns = map[*frame]bool{}
+		if r.coveredFlights == nil {
+			r.coveredFlights = map[*flight]bool{}
 		}
-		concerns = containsAll(r.missing, source.keys)
-		r.concerns[source] = concerns
+		hasAll = containsAll(r.missing, keysOf(f.calls))
+		r.coveredFlights[f] = hasAll
 	}
-	return concerns
+	return hasAll
 }
 
 func containsAll(missing []Missing, keys []string) bool {
@@ -149,11 +147,8 @@ func (r *request) joinShared(open []int) []*call {
 	defer l.mu.Unlock()
 	for n, i := range open {
 		m := r.missing[i]
-		index := l.calls
-		if r.avoids(index[m.Key]) {
-			index = l.singles
-			m.Unleased = true
-		}
+		index, mayLease := r.indexForLocked(m.Key)
+		m.Unleased = m.Unleased || !mayLease
 		c := index[m.Key]
 		isImpatient := m.Waited >= NoPatience
 		if c != nil && !(isImpatient && c.isWatching) {
@@ -174,9 +169,16 @@ func (r *request) joinShared(open []int) []*call {
 	return calls
 }
 
-// avoids reports whether a call belongs to a batch that could fail the caller's only key a second time.
-func (r *request) avoids(c *call) bool {
-	return c != nil && r.wasFailed && len(r.missing) == 1 && len(c.flight.calls) > 1
+// indexForLocked returns where the caller may find or add the call of a key. After another caller's batch has failed it, it joins no second
+// batch with other keys. With nil, it shares its call with nobody.
+func (r *request) indexForLocked(key string) (index map[string]*call, mayLease bool) {
+	for i, index := range []map[string]*call{r.loads.calls, r.loads.retries} {
+		c := index[key]
+		if c == nil || !r.avoidsBatches || r.hasAllKeysOf(c.flight) {
+			return index, i == 0
+		}
+	}
+	return nil, false
 }
 
 func (r *request) leave(calls []*call) {

@@ -39,7 +39,7 @@ var loadFaults = []fault{
 	},
 	{
 		name: "batcherror", what: "A caller takes the error of a batch that has other keys.",
-		edits: []edit{{`return res.failed == nil || r.wasFailed || r.hasAllKeysOf(res.failed)`, `return true`}},
+		edits: []edit{{`return !res.isSourceError || r.hasAllKeysOf(c.flight)`, `return true`}},
 		nets:  []net{{cacheRules}},
 	},
 	{

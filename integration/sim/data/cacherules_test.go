@@ -45,7 +45,7 @@ func TestSimLoadsFollowTheirRules(t *testing.T) {
 		"hanging rows":          {hangs: true, processes: 4, mostAtOnce: 1, longest: 2 * ruleLoad},
 		"deletes":               {deletes: true, batches: true, outlives: true, processes: 1, mostAtOnce: 1, longest: 2 * ruleLoad},
 		"deletes in processes":  {deletes: true, batches: true, outlives: true, processes: 4, mostAtOnce: 1, longest: 3 * ruleLoad},
-		"failing batches":       {fails: true, batches: true, processes: 1, mostAtOnce: 2, longest: 2 * ruleLoad},
+		"failing batches":       {fails: true, batches: true, processes: 1, longest: 2 * ruleLoad},
 		"nested, under a limit": {nests: true, batches: true, deletes: true, outlives: true, processes: 3, limit: 2, longest: ruleTimeout},
 	} {
 		for seed := range suite.OrLong(1, 30) {
@@ -164,8 +164,7 @@ func (p *ruleProcess) read(random *rand.Rand) {
 	began := time.Now()
 	err := p.get(ctx, rows, time.Duration(random.Int64N(int64(ruleLoad))))
 	isTroubled := (p.fails || p.hangs) && slices.Contains(rows, troubledRow)
-	mayShareTrouble := p.fails && slices.ContainsFunc(rows, func(row int) bool { return row != rows[0] }) // after two failed batches of others
-	if err != nil && ctx.Err() == nil && !isTroubled && !mayShareTrouble {
+	if err != nil && ctx.Err() == nil && !isTroubled {
 		p.t.Errorf("the rows %v: %v", rows, err)
 	}
 	if took := time.Since(began); took > p.longest+4*atOnce && (!isTroubled || p.fails) {
