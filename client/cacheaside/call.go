@@ -31,8 +31,8 @@ type call struct {
 // result is how a call ends.
 type result struct {
 	Outcome
-	// isVoid says that there is no outcome. The callers try again.
-	isVoid bool
+	// isRetry says that there is no outcome. The callers try again.
+	isRetry bool
 	// waited is the patience that the call has cost a caller who tries again.
 	waited Patience
 	// isSourceError says that the source has returned Err for all its keys.

@@ -26,10 +26,10 @@ type flight struct {
 	refreshes bool            // its keys have stale values, so it waits for nobody else
 
 	callers  atomic.Int64 // once for each of their keys
-	isUrgent atomic.Bool  // it has a slot of a limit, or a source that has one waits for it
+	isExempt atomic.Bool  // it needs no further slot: it has one, or a source that has one waits for it
 	isNested atomic.Bool  // a source has waited for it
 	joined   tasks.Signal // a caller has joined
-	changed  tasks.Signal // it has lost its callers or has become urgent, or its source has begun to wait
+	changed  tasks.Signal // it has lost its callers or has become exempt, or its source has begun to wait
 
 	// Only the goroutine uses these.
 	pause   time.Duration // after a refresh
@@ -74,7 +74,7 @@ func (f *flight) claimAndLoad() {
 	case len(foreign) == 0:
 	case f.refreshes:
 		f.pause = max(f.pause, foreignRefreshPause)
-		f.finish(result{isVoid: true}, foreign...)
+		f.finish(result{isRetry: true}, foreign...)
 	default:
 		f.loads.flights.Go(func() { f.watch(foreign, proof) })
 	}
@@ -144,7 +144,7 @@ func (f *flight) claim() (own, foreign []*call) {
 		case f.refreshes: // the new value could not be stored
 			hidden.add(c.key, err)
 			f.pause = failedRefreshPause
-			f.finish(result{isVoid: true}, c)
+			f.finish(result{isRetry: true}, c)
 		default:
 			hidden.add(c.key, err)
 			own = append(own, c)

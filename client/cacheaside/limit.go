@@ -36,12 +36,12 @@ func (f *flight) admit() (s slot, admitted bool) {
 	}
 	select {
 	case limit.slots <- struct{}{}:
-		f.isUrgent.Store(true)
+		f.isExempt.Store(true)
 		return slot{limit}, true
 	default:
 	}
 	if f.refreshes {
-		f.finish(result{isVoid: true}, f.calls...)
+		f.finish(result{isRetry: true}, f.calls...)
 		return slot{}, false
 	}
 	return f.queue(limit)
@@ -52,14 +52,14 @@ func (f *flight) queue(limit *Limit) (s slot, admitted bool) {
 	defer setBlocked(f.calls, false)
 	timer := time.NewTimer(f.loads.Timeout)
 	defer timer.Stop()
-	for !f.isUrgent.Load() {
+	for !f.isExempt.Load() {
 		if f.callers.Load() == 0 {
-			f.finish(result{isVoid: true}, f.calls...)
+			f.finish(result{isRetry: true}, f.calls...)
 			return slot{}, false
 		}
 		select {
 		case limit.slots <- struct{}{}:
-			f.isUrgent.Store(true)
+			f.isExempt.Store(true)
 			return slot{limit}, true
 		case <-f.changed:
 		case <-timer.C:

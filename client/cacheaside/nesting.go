@@ -15,7 +15,7 @@ import (
 // Each running source has a frame, which knows the calls that it waits for. If one of them leads back to the frame, the source loads that
 // key itself, without a lease. If the rows really need each other, it then keeps meeting its own keys, and fails.
 //
-// A frame cannot see other processes. While it waits for one, its leases are short (hold.go). A source that finds a short lease does not
+// A frame cannot see other processes. While it waits for one, its leases are short (sourcerun.go). A source that finds a short lease does not
 // wait for it (watch.go).
 
 // maxNesting ends a recursion whose keys never repeat.
@@ -85,8 +85,8 @@ func (f *frame) beginWait(calls []*call) (deadlocked []int) {
 	}
 	f.mu.Unlock()
 	f.flight.changed.Send()
-	if f.flight.isUrgent.Load() {
-		anyAwaited(calls, urge)
+	if f.flight.isExempt.Load() {
+		anyAwaited(calls, exempt)
 	}
 	leadsBack := map[*frame]bool{nil: false}
 	for n, c := range calls {
@@ -102,8 +102,8 @@ func (f *frame) beginWait(calls []*call) (deadlocked []int) {
 	return deadlocked
 }
 
-func urge(c *call) bool {
-	was := c.flight.isUrgent.Swap(true)
+func exempt(c *call) bool {
+	was := c.flight.isExempt.Swap(true)
 	if !was {
 		c.flight.changed.Send()
 	}

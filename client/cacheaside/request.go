@@ -75,7 +75,7 @@ func (r *request) await(c *call) (ended bool) {
 func (r *request) accepts(c *call, m *Missing) bool {
 	res := &c.result
 	switch {
-	case res.isVoid:
+	case res.isRetry:
 		return false
 	case !res.hasFailed():
 		isUnusable := res.IsForeign && res.Version == m.Replaces

@@ -14,12 +14,12 @@ import (
 	"github.com/ringraft/ringraft/transport/caller"
 )
 
-// Sender sends the requests of one client or cache. Concurrent callers share them, see lanes.go.
+// Sender sends the requests of one client or cache. Concurrent callers share them, see queues.go.
 type Sender struct {
 	cluster *Cluster
 	guard   *Guard // may be nil
 	owner   uint64 // of all its leases
-	lanes   lanes
+	queues  sendQueues
 }
 
 // NewSender returns a sender whose requests a guard bounds. With a nil guard, the client's time limit holds.
@@ -72,12 +72,12 @@ func outcomeOfRead(ctx context.Context, it *item) (Outcome, uint64) {
 	return Outcome{Entry: entryOf(&it.answer), Err: it.err}, it.index
 }
 
-// send answers items, with one request per group and batch. With hurries, a locked key fails its batch at once.
-func (s *Sender) send(ctx context.Context, kind step, items []*item, hurries bool) {
+// send answers items, with one request per group and batch. With failsIfLocked, a locked key fails its batch at once.
+func (s *Sender) send(ctx context.Context, kind step, items []*item, failsIfLocked bool) {
 	tasks.InParallel(s.byGroup(items), func(_ int, rest []*item) {
 		for len(rest) > 0 {
 			n := batchLen(rest)
-			s.sendBatch(ctx, kind, rest[:n], hurries)
+			s.sendBatch(ctx, kind, rest[:n], failsIfLocked)
 			rest = rest[n:]
 		}
 	})
@@ -101,10 +101,10 @@ func batchLen(items []*item) int {
 }
 
 // sendBatch halves a batch that is refused, so that one key's trouble stays with that key.
-func (s *Sender) sendBatch(ctx context.Context, kind step, batch []*item, hurries bool) {
+func (s *Sender) sendBatch(ctx context.Context, kind step, batch []*item, failsIfLocked bool) {
 	o := kind.newOp(batch, s.owner, compat.At(s.cluster.Caller.Map().FeatureLevel))
 	opts := s.cluster.options(kind.level())
-	opts.Once = hurries
+	opts.Once = failsIfLocked
 	grace := kind.wait()
 	for _, it := range batch {
 		grace += time.Duration(len(it.entry.Bytes)) * byteTime
@@ -115,8 +115,8 @@ func (s *Sender) sendBatch(ctx context.Context, kind step, batch []*item, hurrie
 		return err
 	})
 	if len(batch) > 1 && isMistake(err) && !errors.Is(err, op.ErrForbidden) {
-		s.send(ctx, kind, batch[:len(batch)/2], hurries)
-		s.send(ctx, kind, batch[len(batch)/2:], hurries)
+		s.send(ctx, kind, batch[:len(batch)/2], failsIfLocked)
+		s.send(ctx, kind, batch[len(batch)/2:], failsIfLocked)
 		return
 	}
 	for position, it := range batch {

@@ -33,7 +33,7 @@ type item struct {
 	token    uint64 // of the lease to store with, or as in op.WatchLoads
 	entry    Entry  // to store
 
-	ticket     *ticket // of a shared request
+	submission *submission // of a shared request
 	isAnswered atomic.Bool
 
 	// The answer. For a store, its Found says that the lease has held.

@@ -4,20 +4,20 @@ import "time"
 
 // load calls the source, stores the entries whose leases still hold, and releases the other leases. claimed is from before the claim.
 func (f *flight) load(calls []*call, s slot, claimed time.Time) {
-	h := hold{flight: f, frame: newFrame(f, keysOf(calls)), leased: withLease(calls)}
+	run := sourceRun{flight: f, frame: newFrame(f, keysOf(calls)), leased: withLease(calls)}
 	proof := f.loads.newProof()
 	waited := make([]Patience, len(calls))
 	for i, c := range calls {
 		c.proof.Store(proof)
-		c.source.Store(h.frame)
+		c.source.Store(run.frame)
 		waited[i] = lostLoad
 		if c.token == 0 {
 			waited[i] = NoPatience
 		}
 	}
-	outcomes, failed := h.run(s, claimed)
+	outcomes, failed := run.wait(s, claimed)
 	if failed.Err != nil {
-		f.release(h.leased)
+		f.release(run.leased)
 		f.reportUnseenPanic(failed.Err)
 		f.fail(failed, calls...)
 		return

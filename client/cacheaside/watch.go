@@ -76,7 +76,7 @@ func (f *flight) update(open []*watched, items []*item, proof uint64) (waiting [
 			f.finish(failure(context.Cause(f.loads.ctx)), w.call)
 		case it.err != nil && f.survives(it.err):
 			hidden.add(w.key, it.err)
-			f.finish(result{isVoid: true, waited: NoPatience}, w.call)
+			f.finish(result{isRetry: true, waited: NoPatience}, w.call)
 		case it.err != nil:
 			f.finish(failure(it.err), w.call)
 		case it.answer.Found:
@@ -86,7 +86,7 @@ func (f *flight) update(open []*watched, items []*item, proof uint64) (waiting [
 		default:
 			waited, ends := w.note(it)
 			if ends {
-				f.finish(result{isVoid: true, waited: waited}, w.call)
+				f.finish(result{isRetry: true, waited: waited}, w.call)
 			} else {
 				waiting = append(waiting, w)
 			}

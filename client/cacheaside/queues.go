@@ -11,10 +11,10 @@ import (
 	"github.com/ringraft/ringraft/internal/op"
 )
 
-// Each step has a lane to each group, with a few requests under way. Further items wait in its queue, and the next request takes them all.
-// So an idle lane delays nothing, and a burst neither fills the connections nor uses up the time limits of its requests.
+// Each step has a queue to each group, with a few requests under way. Further items wait in it, and the next request takes them all.
+// So an idle queue delays nothing, and a burst neither fills the connections nor uses up the time limits of its requests.
 
-// parallelRequests returns how many requests a lane has under way. A write costs a commit, however few keys it has.
+// parallelRequests returns how many requests a queue has under way. A write costs a commit, however few keys it has.
 func (s step) parallelRequests() int {
 	if s.writes() {
 		return 2
@@ -22,24 +22,24 @@ func (s step) parallelRequests() int {
 	return 4
 }
 
-type laneID struct {
+type queueID struct {
 	kind  step
 	group uint64
 }
 
-type lane struct {
-	queue   []*item
+type sendQueue struct {
+	items   []*item
 	senders int  // goroutines
 	isBusy  bool // its last batch had several items, so the next one probably will
 }
 
-type lanes struct {
+type sendQueues struct {
 	mu   sync.Mutex
-	byID map[laneID]*lane
+	byID map[queueID]*sendQueue
 }
 
-// ticket stands for the items of one caller.
-type ticket struct {
+// submission stands for the items of one caller.
+type submission struct {
 	ctx     context.Context
 	pending atomic.Int64
 	done    chan struct{}
@@ -68,41 +68,41 @@ func (s *Sender) share(ctx context.Context, kind step, items []*item) {
 	}
 }
 
-// sendAlone spares a single item the way through another goroutine, if its lane is idle. Otherwise it returns false.
+// sendAlone spares a single item the way through another goroutine, if its queue is idle. Otherwise it returns false.
 func (s *Sender) sendAlone(ctx context.Context, kind step, items []*item) (sent bool) {
 	if len(items) > 1 {
 		return false
 	}
-	s.lanes.mu.Lock()
-	l := s.lanes.laneLocked(laneID{kind, s.cluster.groupOf(items[0].key)})
-	isIdle := l.senders == 0 && !l.isBusy
+	s.queues.mu.Lock()
+	q := s.queues.queueLocked(queueID{kind, s.cluster.groupOf(items[0].key)})
+	isIdle := q.senders == 0 && !q.isBusy
 	if isIdle {
-		l.senders++
+		q.senders++
 	}
-	s.lanes.mu.Unlock()
+	s.queues.mu.Unlock()
 	if !isIdle {
 		return false
 	}
 	s.sendBatch(ctx, kind, items, true)
-	s.lanes.mu.Lock()
-	defer s.lanes.mu.Unlock()
-	if len(l.queue) == 0 {
-		l.senders--
+	s.queues.mu.Lock()
+	defer s.queues.mu.Unlock()
+	if len(q.items) == 0 {
+		q.senders--
 	} else {
-		go s.drain(kind, l)
+		go s.drain(kind, q)
 	}
 	return true
 }
 
 // queue returns false if ctx ends before all items are answered.
 func (s *Sender) queue(ctx context.Context, kind step, items []*item) (answered bool) {
-	t := &ticket{ctx: ctx, done: make(chan struct{})}
+	t := &submission{ctx: ctx, done: make(chan struct{})}
 	t.pending.Store(int64(len(items)))
 	for _, it := range items {
-		it.ticket = t
+		it.submission = t
 	}
 	for _, ofGroup := range s.byGroup(items) {
-		s.enqueue(laneID{kind, s.cluster.groupOf(ofGroup[0].key)}, ofGroup)
+		s.enqueue(queueID{kind, s.cluster.groupOf(ofGroup[0].key)}, ofGroup)
 	}
 	select {
 	case <-t.done:
@@ -112,55 +112,55 @@ func (s *Sender) queue(ctx context.Context, kind step, items []*item) (answered 
 	}
 }
 
-func (s *Sender) enqueue(id laneID, items []*item) {
-	s.lanes.mu.Lock()
-	defer s.lanes.mu.Unlock()
-	l := s.lanes.laneLocked(id)
-	l.queue = append(l.queue, items...)
-	if l.senders < id.kind.parallelRequests() {
-		l.senders++
-		go s.drain(id.kind, l)
+func (s *Sender) enqueue(id queueID, items []*item) {
+	s.queues.mu.Lock()
+	defer s.queues.mu.Unlock()
+	q := s.queues.queueLocked(id)
+	q.items = append(q.items, items...)
+	if q.senders < id.kind.parallelRequests() {
+		q.senders++
+		go s.drain(id.kind, q)
 	}
 }
 
-func (all *lanes) laneLocked(id laneID) *lane {
-	l := all.byID[id]
-	if l == nil {
+func (all *sendQueues) queueLocked(id queueID) *sendQueue {
+	q := all.byID[id]
+	if q == nil {
 		if all.byID == nil {
-			all.byID = map[laneID]*lane{}
+			all.byID = map[queueID]*sendQueue{}
 		}
-		l = new(lane)
-		all.byID[id] = l
+		q = new(sendQueue)
+		all.byID[id] = q
 	}
-	return l
+	return q
 }
 
 // drain ends with the queue. A request has the values of its first caller's context.
-func (s *Sender) drain(kind step, l *lane) {
+func (s *Sender) drain(kind step, q *sendQueue) {
 	for {
-		s.lanes.gather(l)
-		batch := s.lanes.dequeue(l)
+		s.queues.gather(q)
+		batch := s.queues.dequeue(q)
 		if len(batch) == 0 {
 			return
 		}
-		batch = slices.DeleteFunc(batch, func(it *item) bool { return it.ticket.ctx.Err() != nil })
+		batch = slices.DeleteFunc(batch, func(it *item) bool { return it.submission.ctx.Err() != nil })
 		if len(batch) > 0 {
-			s.sendBatch(context.WithoutCancel(batch[0].ticket.ctx), kind, batch, true)
+			s.sendBatch(context.WithoutCancel(batch[0].submission.ctx), kind, batch, true)
 		}
 		for _, it := range batch {
-			left := it.ticket.pending.Add(-1)
+			left := it.submission.pending.Add(-1)
 			if left == 0 {
-				close(it.ticket.done)
+				close(it.submission.done)
 			}
 		}
 	}
 }
 
 // gather lets other goroutines run while that fills the queue. The callers of the last answer then share the next request, too.
-func (all *lanes) gather(l *lane) {
+func (all *sendQueues) gather(q *sendQueue) {
 	for before := 0; ; {
 		all.mu.Lock()
-		queued := len(l.queue)
+		queued := len(q.items)
 		all.mu.Unlock()
 		if queued <= before || queued >= op.MaxKeys {
 			return
@@ -171,19 +171,19 @@ func (all *lanes) gather(l *lane) {
 }
 
 // dequeue returns the next batch. If there is none, the goroutine must end.
-func (all *lanes) dequeue(l *lane) []*item {
+func (all *sendQueues) dequeue(q *sendQueue) []*item {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	n := batchLen(l.queue)
-	batch := l.queue[:n:n]
-	l.queue = l.queue[n:]
-	if len(l.queue) == 0 {
-		l.queue = nil
+	n := batchLen(q.items)
+	batch := q.items[:n:n]
+	q.items = q.items[n:]
+	if len(q.items) == 0 {
+		q.items = nil
 	}
 	if n == 0 {
-		l.senders--
+		q.senders--
 	} else {
-		l.isBusy = n > 1
+		q.isBusy = n > 1
 	}
 	return batch
 }

@@ -26,8 +26,8 @@ var (
 	errAbandoned = fmt.Errorf("the loader has ignored the end of its context for %v: %w", abandonedTime, context.DeadlineExceeded)
 )
 
-// hold runs a source, and keeps its leases meanwhile. The goroutine of the flight owns it.
-type hold struct {
+// sourceRun runs a source, and keeps its leases meanwhile. The goroutine of the flight owns it.
+type sourceRun struct {
 	*flight
 	frame   *frame
 	leased  []*call
@@ -36,60 +36,60 @@ type hold struct {
 	expiry  *time.Timer // cancels the source; nil unless the loads are strict
 }
 
-// run returns what the source has returned, or why the flight waits for it no longer. The slot is free when the source has ended.
-func (h *hold) run(s slot, claimed time.Time) (outcomes []Outcome, failed result) {
-	ctx, cancel := h.sourceContext()
+// wait starts the source, and returns what it has returned, or why the flight waits for it no longer. The slot is free when the source has ended.
+func (run *sourceRun) wait(s slot, claimed time.Time) (outcomes []Outcome, failed result) {
+	ctx, cancel := run.sourceContext()
 	defer cancel(nil)
 	wanted, abandon := ctx, func() {}
-	if h.loads.Strict {
+	if run.loads.Strict {
 		wanted, abandon = context.WithCancel(ctx)
 		defer abandon()
 	}
-	if h.loads.Strict && len(h.leased) > 0 {
-		h.expiry = time.AfterFunc(time.Until(claimed.Add(leaseTime)), func() { cancel(errLeaseLost) })
-		defer h.expiry.Stop()
+	if run.loads.Strict && len(run.leased) > 0 {
+		run.expiry = time.AfterFunc(time.Until(claimed.Add(leaseTime)), func() { cancel(errLeaseLost) })
+		defer run.expiry.Stop()
 	}
-	h.renewAt = claimed.Add(leaseTime / 3)
-	results := h.request.source.start(context.WithValue(wanted, frameKey{}, h.frame), h.frame.keys, s.release)
-	defer h.frame.hasEnded.Store(true)
-	timer := time.NewTimer(time.Until(h.renewAt))
+	run.renewAt = claimed.Add(leaseTime / 3)
+	results := run.request.source.start(context.WithValue(wanted, frameKey{}, run.frame), run.frame.keys, s.release)
+	defer run.frame.hasEnded.Store(true)
+	timer := time.NewTimer(time.Until(run.renewAt))
 	defer timer.Stop()
-	joined, changed := h.joined, h.changed
+	joined, changed := run.joined, run.changed
 	var abandoned <-chan time.Time
 	for {
 		select {
 		case res := <-results:
-			return res.outcomes, h.failureOf(ctx, res.err)
-		case <-h.loads.ctx.Done():
-			cancel(context.Cause(h.loads.ctx))
+			return res.outcomes, run.failureOf(ctx, res.err)
+		case <-run.loads.ctx.Done():
+			cancel(context.Cause(run.loads.ctx))
 		case <-abandoned:
 			cancel(errAbandoned)
 		case <-joined:
 			joined = nil
 			timer.Reset(proofDelay)
 		case <-changed:
-			if h.loads.Strict && abandoned == nil && h.callers.Load() == 0 {
+			if run.loads.Strict && abandoned == nil && run.callers.Load() == 0 {
 				abandon()
 				abandoned = time.After(abandonedTime)
 			}
 			changed = nil
 			timer.Reset(proofDelay)
 		case <-timer.C:
-			timer.Reset(h.maintain(ctx, joined == nil))
-			joined, changed = h.joined, h.changed
+			timer.Reset(run.maintain(ctx, joined == nil))
+			joined, changed = run.joined, run.changed
 		case <-ctx.Done():
-			go h.reportLatePanic(results)
-			return nil, h.failureOf(ctx, context.Cause(ctx))
+			go run.reportLatePanic(results)
+			return nil, run.failureOf(ctx, context.Cause(ctx))
 		}
 	}
 }
 
-func (h *hold) sourceContext() (context.Context, context.CancelCauseFunc) {
-	ctx, cancel := context.WithCancelCause(h.ctx)
-	if h.loads.Timeout == 0 {
+func (run *sourceRun) sourceContext() (context.Context, context.CancelCauseFunc) {
+	ctx, cancel := context.WithCancelCause(run.ctx)
+	if run.loads.Timeout == 0 {
 		return ctx, cancel
 	}
-	limited, stop := context.WithTimeoutCause(ctx, h.loads.Timeout, slowLoader(h.loads.Timeout))
+	limited, stop := context.WithTimeoutCause(ctx, run.loads.Timeout, slowLoader(run.loads.Timeout))
 	return limited, func(cause error) {
 		cancel(cause)
 		stop()
@@ -106,7 +106,7 @@ func (d slowLoader) Error() string {
 func (slowLoader) Unwrap() error { return context.DeadlineExceeded }
 
 // failureOf returns the result of all calls for an error of their source, which may be nil.
-func (h *hold) failureOf(ctx context.Context, err error) result {
+func (run *sourceRun) failureOf(ctx context.Context, err error) result {
 	if err == nil {
 		return result{}
 	}
@@ -115,48 +115,48 @@ func (h *hold) failureOf(ctx context.Context, err error) result {
 	if isOfContext && ctx.Err() != nil {
 		return result{Outcome: Outcome{Err: context.Cause(ctx)}, isSourceError: true}
 	}
-	return result{Outcome: Outcome{Err: err}, isSourceError: true, isPrivate: isOfContext && h.request.ctx.Err() != nil}
+	return result{Outcome: Outcome{Err: err}, isSourceError: true, isPrivate: isOfContext && run.request.ctx.Err() != nil}
 }
 
 // reportLatePanic ends with a source that nobody waits for any more.
-func (h *hold) reportLatePanic(results <-chan sourceResult) {
+func (run *sourceRun) reportLatePanic(results <-chan sourceResult) {
 	res := <-results
 	p, isPanic := ownPanic(res.err)
 	if isPanic {
-		h.loads.Report(h.ctx, p.PanicError)
+		run.loads.Report(run.ctx, p.PanicError)
 	}
 }
 
 // maintain renews the leases if that is due, or if a caller needs a proof. It returns when to call it again.
-func (h *hold) maintain(ctx context.Context, needsProof bool) time.Duration {
-	awaited := h.frame.awaited()
+func (run *sourceRun) maintain(ctx context.Context, needsProof bool) time.Duration {
+	awaited := run.frame.awaited()
 	isBlocked := anyAwaited(awaited, func(c *call) bool { return c.isBlocked.Load() })
-	if needsProof || isBlocked != h.isShort || !time.Now().Before(h.renewAt) {
-		h.isShort = isBlocked
-		h.renew(ctx)
+	if needsProof || isBlocked != run.isShort || !time.Now().Before(run.renewAt) {
+		run.isShort = isBlocked
+		run.renew(ctx)
 	}
 	if len(awaited) > 0 {
-		return min(shortWatch, time.Until(h.renewAt))
+		return min(shortWatch, time.Until(run.renewAt))
 	}
-	return time.Until(h.renewAt)
+	return time.Until(run.renewAt)
 }
 
 // renew also keeps an outdated lease, since the next load must wait for this one.
-func (h *hold) renew(ctx context.Context) {
+func (run *sourceRun) renew(ctx context.Context) {
 	kind, ttl := renewing, leaseTime
-	if h.isShort {
+	if run.isShort {
 		kind, ttl = shortening, shortLeaseTime
 	}
-	proof := h.loads.newProof()
+	proof := run.loads.newProof()
 	sent := time.Now()
-	h.renewAt = sent.Add(ttl / 3)
-	items := itemsOf(h.leased)
-	h.loads.sender.share(ctx, kind, items)
+	run.renewAt = sent.Add(ttl / 3)
+	items := itemsOf(run.leased)
+	run.loads.sender.share(ctx, kind, items)
 	if ctx.Err() != nil {
 		return
 	}
 	renewed := true
-	for i, c := range h.leased {
+	for i, c := range run.leased {
 		switch it := items[i]; {
 		case it.err != nil:
 			renewed = false
@@ -166,15 +166,15 @@ func (h *hold) renew(ctx context.Context) {
 			c.proof.Store(proof)
 		}
 	}
-	h.leased = withLease(h.leased)
+	run.leased = withLease(run.leased)
 	switch {
 	case !renewed:
-		h.renewAt = time.Now().Add(ttl / 12)
-	case h.expiry == nil:
-	case len(h.leased) == 0: // a write has ended it
-		h.expiry.Stop()
+		run.renewAt = time.Now().Add(ttl / 12)
+	case run.expiry == nil:
+	case len(run.leased) == 0: // a write has ended it
+		run.expiry.Stop()
 	default:
-		h.expiry.Reset(time.Until(sent.Add(ttl)))
+		run.expiry.Reset(time.Until(sent.Add(ttl)))
 	}
 }
 
