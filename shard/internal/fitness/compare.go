@@ -21,6 +21,8 @@ const (
 	// Another voter is clearly better if its cost is lower by leastGain, and by costFactor.
 	leastGain  = 10 * time.Millisecond
 	costFactor = 2
+	// delayingLoss is the share of lost packets from which the round trip of a busy link rises.
+	delayingLoss = 0.01
 	// headroom is how many times this node's traffic the other voter must have carried in a test. Otherwise the load may be the cause, and
 	// would follow the leadership.
 	headroom = 3
@@ -69,6 +71,8 @@ func (m Measurement) lossCost(doubt estimate) time.Duration {
 	return time.Duration(m.loss(doubt) * float64(lossCost))
 }
 
+func (m Measurement) hasLoss() bool { return m.loss(atLeast) >= delayingLoss }
+
 func (m Measurement) cost(doubt estimate) time.Duration { return m.roundTrip() + m.lossCost(doubt) }
 
 func byCost(a, b Measurement) int { return cmp.Compare(a.cost(asMeasured), b.cost(asMeasured)) }
@@ -90,6 +94,9 @@ func (m Measurement) isSuspect() bool { return m.known() && m.cost(atLeast) >= l
 // isBeatenBy reports whether another voter is clearly better, with a doubt about its loss.
 func (m Measurement) isBeatenBy(rival Measurement, doubt estimate) bool {
 	own, other := m.cost(atLeast), rival.cost(doubt)
+	if m.hasLoss() && rival.hasLoss() { // pings wait behind retransmissions on a busy link, and the traffic would follow the leadership
+		own -= m.rise()
+	}
 	return m.known() && rival.known() && own-other >= leastGain && own >= costFactor*other
 }
 

@@ -42,3 +42,24 @@ func TestChanceMakesNoLossyNodeClearlyBetter(t *testing.T) {
 		}
 	}
 }
+
+func TestTrafficMakesNoLossyNodeClearlyWorse(t *testing.T) {
+	t.Parallel()
+	link := func(roundTrip, floor, lost int64) Measurement {
+		return Measurement{Link: clusterop.Link{RoundTrip: roundTrip, Floor: floor, Out: clusterop.Packets{Sent: 1000, Lost: lost}}}
+	}
+	for name, test := range map[string]struct {
+		own, rival Measurement
+		want       bool
+	}{
+		"both lose packets":        {link(105_000, 400, 40), link(400, 400, 35), false},
+		"only this one loses":      {link(105_000, 400, 40), link(400, 400, 0), true},
+		"it is far away, too":      {link(105_000, 100_000, 40), link(400, 400, 35), true},
+		"slow, with a little loss": {link(105_000, 400, 4), link(400, 400, 3), true},
+	} {
+		got := test.own.isBeatenBy(test.rival, atMost)
+		if got != test.want {
+			t.Errorf("%s: beaten is %v", name, got)
+		}
+	}
+}
