@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
+	"github.com/ringraft/ringraft/transport/caller"
 )
 
 // ErrBypassed is the error of a request that a [Guard] has not sent.
@@ -149,7 +150,7 @@ func (g *Guard) untilSilent(ctx context.Context, c *circuit, grace time.Duration
 		defer stop()
 		ctx = limited
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithCancelCause(caller.OnLocked(ctx, func() { c.answers.Add(1) }))
 	defer cancel(nil)
 	watchdog := time.AfterFunc(grace+g.timeout/silentTicks, func() {
 		g.awaitSilence(ctx, c)

@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
 // Package cache beside slow, missing and failing rows, and in outages.
@@ -295,6 +296,34 @@ func TestSimALongQueueIsNoOutage(t *testing.T) {
 		callers.Wait()
 		if s := rows.Stats(); s.Bypasses != 0 || s.Errors != 0 || time.Since(began) < 2*time.Second {
 			t.Errorf("%+v after %v; want a queue without errors", s, time.Since(began))
+		}
+	})
+}
+
+// The lock lasts for longer than Timeout, as that of a large invalidation can.
+func TestSimALockedKeyIsNoOutage(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		rows := newRows(c, 0, cache.Config{})
+		defer rows.Close()
+		lock := txnop.LockPrefixes{Slots: []uint16{0}, ID: 1, Prefixes: [][]byte{[]byte("locked:")}}
+		if res := c.Do(lock, op.Local); res.Err != nil {
+			t.Fatal(res.Err)
+		}
+		time.Sleep(2 * time.Second)
+		var callers sync.WaitGroup
+		callers.Go(func() { _, _ = rows.Get(t.Context(), "locked:row", rowAfter(0, "loaded")) })
+		callers.Go(func() {
+			if err := rows.Delete(t.Context(), "locked:other"); err != nil {
+				t.Errorf("a delete that has to wait for the lock: %v", err)
+			}
+		})
+		time.Sleep(1500 * time.Millisecond)
+		if err := rows.Set(t.Context(), "k", "set"); err != nil {
+			t.Errorf("a write beside the lock: %v", err)
+		}
+		callers.Wait()
+		if got, err := rows.Get(t.Context(), "locked:row", nil); got != "loaded" {
+			t.Errorf("the row under the lock is stored as %q, %v", got, err)
 		}
 	})
 }

@@ -63,7 +63,7 @@ func TestSimRedisCommandsWinOverALoad(t *testing.T) {
 					removesLease := strings.Contains(tt.commands, "set KEY") || strings.Contains(tt.commands, "LONG")
 					lease := c.Do(op.WatchLoads{Loads: []op.Load{{Key: []byte("row:" + name)}}, Tokens: []uint64{0}}, op.Linearizable).Items[0]
 					if tt.want == "new" && !removesLease && !lease.IsOutdatedLease() {
-						t.Errorf("%s at %s: another process need not wait for the old load", tt.commands, node.ID)
+						t.Errorf("%s at %s: another process need not wait for the old load: the lease is %+v", tt.commands, node.ID, lease)
 					}
 					return "old", err
 				})
