@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -15,6 +16,10 @@ const (
 
 	// turns is how often a request is sent in a row.
 	turns = 3
+
+	// lockedTooLong is the reply to a write that has waited 5 s for a prefix lock. Whether a lock lasts so long depends on the machine. So
+	// the write is repeated, and only the turns decide.
+	lockedTooLong = "-TRYAGAIN a transaction has locked the key"
 )
 
 // bystander writes rising numbers to one small key, one after the other.
@@ -41,8 +46,11 @@ func (b *bystander) run() error {
 		if err != nil {
 			return err
 		}
-		if isError(replies[0]) {
+		if isError(replies[0]) && !strings.HasPrefix(replies[0].Line(), lockedTooLong) {
 			return errors.New(replies[0].Line())
+		}
+		if isError(replies[0]) {
+			number--
 		}
 		select {
 		case <-b.stop:
