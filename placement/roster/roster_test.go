@@ -160,9 +160,9 @@ func TestASilentLeaderBecomesAFormerOne(t *testing.T) {
 		if got := r.View().Leaders[1]; got != (Leader{Node: "n1", Term: 5, Former: true}) {
 			t.Errorf("the leader is %+v, want n1 as a former one", got)
 		}
-		changed := r.View().Changed
+		_, vacancy := r.Leader(1)
 		n.locked(func() { n.terms["n2"] = 2 }) // after a recovery
-		<-changed
+		<-vacancy.Done()
 		if got := r.View().Leader(1); got != "n2" {
 			t.Errorf("the leader is %q, want n2", got)
 		}
