@@ -11,7 +11,7 @@
 //	queued    a slot of the [Limit]           claiming. idle if all callers have left
 //	claiming  the key's load lease            loading. watching if another process has the lease, or the key has a value
 //	watching  the other process               idle, with its value or without a result
-//	loading   the source. The lease is        storing. A delete outdates the lease, and changes no state
+//	loading   the source. The lease is        storing. A write or delete outdates the lease, and changes no state
 //	          renewed meanwhile
 //	storing   the write, or the release       idle, with a row or an error
 //

@@ -171,7 +171,7 @@ func (run *sourceRun) renew(ctx context.Context) {
 	case !renewed:
 		run.renewAt = time.Now().Add(ttl / 12)
 	case run.expiry == nil:
-	case len(run.leased) == 0: // a write has ended it
+	case len(run.leased) == 0: // a write or a prefix lock has ended it
 		run.expiry.Stop()
 	default:
 		run.expiry.Reset(time.Until(sent.Add(ttl)))

@@ -33,6 +33,11 @@ var loadFaults = []fault{
 		nets:  []net{{"TestSimTheLoadAfterADeleteBeginsWhenTheOldOneHasEnded"}},
 	},
 	{
+		name: "storelease", what: "The store of a load leaves its lease.",
+		edits: []edit{{`if r.Loaded {`, `if false {`}},
+		nets:  []net{{"TestSimAStoredRowLeavesNoLeaseInAFullQuota"}},
+	},
+	{
 		name: "convoy", what: "Processes take turns at a row that is never stored.",
 		edits: []edit{{`isImpatient := m.Waited >= NoPatience`, `isImpatient := false`}},
 		nets:  []net{{cacheRules}},

@@ -8,7 +8,7 @@ type ClaimLoads struct {
 	Loads []Load
 	Owner uint64 // random
 	TTL   int64  // of the leases, in ms
-	// Lasting asks for leases that a delete only marks as outdated. An outdated lease of the same owner is replaced.
+	// Lasting asks for leases that a write or delete only marks as outdated. An outdated lease of the same owner is replaced.
 	Lasting bool
 }
 

@@ -134,6 +134,11 @@ func TestSimReadsBypassAClusterThatIsDown(t *testing.T) {
 }
 
 func TestSimTheLoadAfterADeleteBeginsWhenTheOldOneHasEnded(t *testing.T) {
+	t.Run("alone", func(t *testing.T) { deleteDuringALoad(t, false) })
+	t.Run("after a write", func(t *testing.T) { deleteDuringALoad(t, true) })
+}
+
+func deleteDuringALoad(t *testing.T, writesFirst bool) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		rows, other := newRows(c, 0, cache.Config{}), newRows(c, 1, cache.Config{})
 		defer rows.Close()
@@ -145,6 +150,12 @@ func TestSimTheLoadAfterADeleteBeginsWhenTheOldOneHasEnded(t *testing.T) {
 		time.Sleep(time.Second)
 		early.Go(func() { wantRow(t, rows, rowAfter(0, "another load"), "old", time.Minute) })
 		time.Sleep(200 * time.Millisecond)
+		if writesFirst {
+			if err := other.Set(t.Context(), "k", "written"); err != nil {
+				t.Fatal(err)
+			}
+			wantRow(t, third, rowAfter(0, "loaded"), "written", atOnce)
+		}
 		if err := other.Delete(t.Context(), "k"); err != nil {
 			t.Fatal(err)
 		}

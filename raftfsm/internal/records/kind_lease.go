@@ -38,15 +38,18 @@ func (l *Leases) of(key []byte) lru.Ref {
 	return l.table.Ref(hash.SlotOf(key), hash.LeaseKey(key))
 }
 
-// endLease removes even a lasting lease if the key has a value now, since nobody loads such a key.
 func endLease(t *Table, key []byte) {
 	lease := t.leases.of(key)
-	switch {
-	case lease.Stamp == 0:
-	case t.Ref(lease.Slot, key).Stamp != 0:
-		t.leases.remove(&lease)
-	default:
+	if lease.Stamp != 0 {
 		t.leases.outdate(&lease)
+	}
+}
+
+// finish removes the lease of a load that has stored its value.
+func (l *Leases) finish(key []byte) {
+	lease := l.of(key)
+	if lease.Stamp != 0 {
+		l.remove(&lease)
 	}
 }
 

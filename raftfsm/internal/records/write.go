@@ -17,6 +17,9 @@ func (t *Table) Consume(key []byte, r *op.Record, prepared bool) bool {
 // Put stores a copy of r in the place of old, which Live has returned. That makes it the most recently used record.
 func (t *Table) Put(old *lru.Ref, r *op.Record) (version uint64) {
 	version = t.change(stored, old, itemOf(t, old, r))
+	if r.Loaded {
+		t.leases.finish(old.Key)
+	}
 	afterWrite(t, old.Key)
 	if afterPut := t.kindOf(old.Key).afterPut; afterPut != nil {
 		afterPut(t, old.Key, r.Value)
