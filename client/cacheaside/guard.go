@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -76,8 +77,26 @@ func (g *Guard) Close() {
 	g.probes.Wait()
 }
 
-// KnowsOutage reports whether any group is down.
-func (g *Guard) KnowsOutage() bool {
+// triesPerGroup is how many keys FindsOutage tries for each group. If the prefix has a hash tag, all of them belong to one.
+const triesPerGroup = 20
+
+// FindsOutage reports whether any group is down. It asks each one that can have keys with a prefix, and takes as long as a write.
+func (g *Guard) FindsOutage(ctx context.Context, prefix string) bool {
+	if g.knowsOutage() {
+		return true
+	}
+	keys := map[uint64]string{}
+	for i := range triesPerGroup * len(g.cluster.Caller.Map().Groups) {
+		key := prefix + strconv.Itoa(i)
+		keys[g.cluster.groupOf(key)] = key
+	}
+	_ = g.Write(ctx, slices.Collect(maps.Values(keys)), 0, func(ctx context.Context, keys []string) error { // the circuits have the result
+		return g.sendProbe(ctx, keys[0], true)
+	})
+	return g.knowsOutage()
+}
+
+func (g *Guard) knowsOutage() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, c := range g.circuits {
@@ -199,14 +218,7 @@ func (g *Guard) suspect(c *circuit, key string, wasSilent bool) {
 
 // probe returns when the route answers.
 func (g *Guard) probe(c *circuit, key string, isOpen bool) {
-	var request op.Op = op.Stat{Key: []byte(key)}
-	if c.writes {
-		request = op.RenewLoads{Keys: [][]byte{[]byte(key)}, Owner: rand.Uint64() | 1}
-	}
-	send := func(ctx context.Context) error {
-		_, err := g.cluster.do(ctx, request, g.cluster.options(op.Fresh))
-		return err
-	}
+	send := func(ctx context.Context) error { return g.sendProbe(ctx, key, c.writes) }
 	for failed := 0; ; failed++ {
 		grace := time.Duration(0)
 		if isOpen { // enough to get past a silent node
@@ -230,4 +242,14 @@ func (g *Guard) probe(c *circuit, key string, isOpen bool) {
 	defer g.mu.Unlock()
 	c.isOpen = false
 	c.isProbed = false
+}
+
+// sendProbe sends a read or a write that changes nothing.
+func (g *Guard) sendProbe(ctx context.Context, key string, writes bool) error {
+	var request op.Op = op.Stat{Key: []byte(key)}
+	if writes {
+		request = op.RenewLoads{Keys: [][]byte{[]byte(key)}, Owner: rand.Uint64() | 1}
+	}
+	_, err := g.cluster.do(ctx, request, g.cluster.options(op.Fresh))
+	return err
 }

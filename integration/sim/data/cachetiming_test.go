@@ -133,6 +133,33 @@ func TestSimReadsBypassAClusterThatIsDown(t *testing.T) {
 	}
 }
 
+func TestSimEachWriteFindsAnOutageAsQuicklyAsARead(t *testing.T) {
+	for name, write := range map[string]func(context.Context, *cache.Cache[string]) error{
+		"Set":    func(ctx context.Context, rows *cache.Cache[string]) error { return rows.Set(ctx, "k", "") },
+		"Delete": func(ctx context.Context, rows *cache.Cache[string]) error { return rows.Delete(ctx, "k") },
+		"Clear":  func(ctx context.Context, rows *cache.Cache[string]) error { return rows.Clear(ctx, "k") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simcluster.Run(t, 2, func(t *testing.T, c *simcluster.Cluster) {
+				rows := newRows(c, 0, cache.Config{})
+				defer rows.Close()
+				c.Fabric.Isolate(c.Init[0].ID)
+				time.Sleep(500 * time.Millisecond)
+				began := time.Now()
+				err := write(t.Context(), rows)
+				if took := time.Since(began); err == nil || took > time.Second+atOnce {
+					t.Errorf("%v after %v", err, took)
+				}
+				c.Fabric.HealAll()
+				time.Sleep(5 * time.Second)
+				if err := write(t.Context(), rows); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}
+
 func TestSimTheLoadAfterADeleteBeginsWhenTheOldOneHasEnded(t *testing.T) {
 	t.Run("alone", func(t *testing.T) { deleteDuringALoad(t, false) })
 	t.Run("after a write", func(t *testing.T) { deleteDuringALoad(t, true) })
