@@ -25,7 +25,10 @@ import (
 
 // Package cache beside the cache-aside libraries for Redis. All of them store the same value as JSON.
 
-var cacheRounds = flag.Int("cache-rounds", 0, "measure package cache beside rueidisaside and go-redis/cache, in so many rounds")
+var (
+	cacheRounds  = flag.Int("cache-rounds", 0, "measure package cache beside rueidisaside and go-redis/cache, in so many rounds")
+	cacheCallers = flag.Int("cache-callers", 64, "how many goroutines read each cache")
+)
 
 type profile struct {
 	ID    int
@@ -47,7 +50,7 @@ type cacheLibrary struct {
 
 const (
 	profileTTL   = time.Hour
-	cacheCallers = 64
+	cachePool    = 64 // connections of go-redis
 	hotProfiles  = 1000
 	cacheRunTime = time.Second
 )
@@ -100,7 +103,7 @@ func rueidisAside(address string) func(*testing.T) profileCache {
 
 func goRedisCache(address string, local bool) func(*testing.T) profileCache {
 	return func(t *testing.T) profileCache {
-		opts := &rediscache.Options{Redis: open(t, redis.NewClient(&redis.Options{Addr: address, PoolSize: cacheCallers})), Marshal: json.Marshal, Unmarshal: json.Unmarshal}
+		opts := &rediscache.Options{Redis: open(t, redis.NewClient(&redis.Options{Addr: address, PoolSize: cachePool})), Marshal: json.Marshal, Unmarshal: json.Unmarshal}
 		if local {
 			opts.LocalCache = rediscache.NewTinyLFU(10*hotProfiles, time.Minute)
 		}
@@ -179,7 +182,7 @@ func (l cacheLibrary) measure(t *testing.T, prefix string, note func(figure stri
 	if loads.Load() != hotProfiles {
 		t.Errorf("%d loads of %d keys", loads.Load(), hotProfiles)
 	}
-	rate, cpu = l.closedLoop(func(caller, n int) { read(prefix + ":cold:" + strconv.Itoa(n*cacheCallers+caller)) })
+	rate, cpu = l.closedLoop(func(caller, n int) { read(prefix + ":cold:" + strconv.Itoa(caller+n*(*cacheCallers))) })
 	note("misses/s", rate)
 	note("µs per miss", cpu)
 	took, stampeded := l.stampede(t, prefix+":popular", row)
@@ -195,7 +198,7 @@ func (l cacheLibrary) closedLoop(read func(caller, n int)) (rate, cpu float64) {
 	before := l.serverCPU() + ownCPU()
 	began := time.Now()
 	time.AfterFunc(cacheRunTime, func() { stopped.Store(true) })
-	for caller := range cacheCallers {
+	for caller := range *cacheCallers {
 		callers.Go(func() {
 			n := 0
 			for ; !stopped.Load(); n++ {
