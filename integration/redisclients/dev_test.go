@@ -103,10 +103,11 @@ func (d *dev) linearizable(t *testing.T, node int) *redis.Client {
 	}))
 }
 
-// open closes a client when the test ends.
+// open closes a client when the test ends. TLS writes a last message then, which fails once a keepalive has found that a server was killed.
 func open[C interface{ Close() error }](t *testing.T, c C) C {
 	t.Cleanup(func() {
-		if err := c.Close(); err != nil {
+		err := c.Close()
+		if err != nil && !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) {
 			t.Errorf("Close: %v", err)
 		}
 	})
