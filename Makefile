@@ -189,6 +189,7 @@ bench-tests: ## run the tests that measure
 	go -C integration/redisclients $(MEASURING) -run '^TestNetworkTable$$' -network-table -compare-redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestRuleSpeed$$' -rule-rounds 15
 	go -C integration/redisclients $(MEASURING) -run '^TestCacheSpeed$$' -cache-rounds 9 -redis=$(REDIS)
+	go -C integration/redisclients $(MEASURING) -run '^TestCacheSpeed$$' -cache-rounds 9 -cache-callers 256 -redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestMigrateImportSpeed$$' -import-mb 1000
 	go -C integration/redisclients $(MEASURING) -run '^TestFirstLoadSpeed$$' -first-load-keys 2000000 -redis=$(REDIS)
 	go -C integration/redisclients $(MEASURING) -run '^TestRecovery$$/sentinel' -faults silent,kill -clients '^(go-redis|rueidis|redis-py|ioredis|node-redis|Sidekiq|Predis)$$' -compare-redis=$(REDIS)
