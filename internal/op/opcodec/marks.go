@@ -11,10 +11,11 @@ import (
 )
 
 // AppendMarks appends the encoded marks of all keys that a write may change. A write that names no keys
-// changes nothing that anybody reads, except what a transaction has locked. A [groupop.Suspend], [txnop.Staged], [op.Flush] or [groupop.SetClock] may concern any key:
-// it has no marks at all. Neither has the commit of a [txnop.LockPrefixes].
+// changes nothing that anybody reads, except what a transaction has locked. A write that may concern any key or
+// load lease has no marks at all. Neither has the commit of a [txnop.LockPrefixes].
 func AppendMarks(h op.Hash, b []byte, o op.Op) []byte {
-	if code := o.Code(); code == op.CodeSuspend || code == op.CodeStaged || code == op.CodeFlush || code == op.CodeSetClock {
+	switch o.Code() {
+	case op.CodeSuspend, op.CodeStaged, op.CodeFlush, op.CodeSetClock, op.CodeOutdateLoads:
 		return nil
 	}
 	if txnop.PrefixLockOf(o) != nil {
