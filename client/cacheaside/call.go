@@ -16,16 +16,32 @@ type call struct {
 	proof atomic.Uint64
 	// isBlocked says that it waits for another process or for the limit. Then nobody here can tell whether that ever ends.
 	isBlocked atomic.Bool
-	source    atomic.Pointer[frame] // once that has started
+	// hasNewCaller says that one has joined since the last sighting of a watch.
+	hasNewCaller atomic.Bool
+	source       atomic.Pointer[frame] // once that has started
 
 	// The mutex of the loads guards these.
-	isImpatient bool // a caller waits for no other process any more
-	isWatching  bool // it will never load
+	isImpatient bool   // a caller waits for no other process any more
+	isWatching  bool   // it will never load
+	since       uint64 // the lowest Missing.since of its callers, or 0
 
 	done   chan struct{}
 	result result // set before done is closed
 
-	token uint64 // of its lease, or 0. Only the flight uses it
+	// Only the flight uses these.
+	token       uint64 // of its lease, or 0
+	isContested bool   // the load before it was lost or has shared its result, so callers of other processes may wait for their second load
+	isOutdated  bool   // its store has found that
+	seen        sighting
+}
+
+// sighting is the last request that has found the lease which a call holds or watches. Each later lease is younger than the callers who
+// came before that request.
+type sighting struct {
+	lease uint64 // 0 if there was none
+	proof uint64
+	// isLongAgo says that the call may have lasted long after the request.
+	isLongAgo bool
 }
 
 // result is how a call ends.
@@ -35,10 +51,21 @@ type result struct {
 	isRetry bool
 	// waited is the patience that the call has cost a caller who tries again.
 	waited Patience
-	// isSourceError says that the source has returned Err for all its keys.
+	// sharedBy is the token of the lease whose holder has shared the outcome, or 0.
+	sharedBy uint64
+	// isSourceError says that the source has failed for all its keys. With isRetry, it is that of another process.
 	isSourceError bool
 	// isPrivate says that Err comes from the context of the caller who gave the source.
 	isPrivate bool
+}
+
+func (c *call) hasEnded() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
 }
 
 func (c *call) isProvenFor(came Arrival) bool { return uint64(came) < c.proof.Load() }

@@ -10,12 +10,12 @@
 //	idle      a caller                        queued
 //	queued    a slot of the [Limit]           claiming. idle if all callers have left
 //	claiming  the key's load lease            loading. watching if another process has the lease, or the key has a value
-//	watching  the other process               idle, with its value or without a result
+//	watching  the other process               idle, with its value, its shared result or none
 //	loading   the source. The lease is        storing. A write or delete outdates the lease, and changes no state
 //	          renewed meanwhile
 //	storing   the write, or the release       idle, with a row or an error
 //
-// A call loads without a lease if the cluster is down or full, or if a caller has waited long enough for other processes (watch.go).
+// A call loads without a lease if the cluster is down or full, or if a caller has waited long enough for other processes (patience.go).
 //
 // A caller takes the result of its call, or it joins the next call (request.go). It does that if the call has no result, if the result may be
 // older than the caller, or if it is the error of other keys or of another caller's context.
@@ -27,7 +27,7 @@
 //
 // No caller gets a value that a delete had outdated before the caller came. Each caller has an [Arrival], and each result has a later or
 // earlier proof: the start of its source, or the start of a request that found its lease intact. A caller takes only a result with a later
-// proof. All proofs of the next call are later.
+// proof, or the shared result of a lease that began after a later [sighting]. All proofs of the next call are later.
 //
 // See docs/decisions/0123-cache-aside.md.
 package cacheaside

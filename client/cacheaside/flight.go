@@ -127,6 +127,7 @@ func (f *flight) claim() (own, foreign []*call) {
 	for i, c := range asked {
 		err := items[i].err
 		c.token = items[i].answer.Version
+		c.isContested = items[i].answer.Found || f.loads.sinceOf(c) != 0
 		if err != nil && !errors.Is(err, ErrBypassed) && !isMistake(err) {
 			f.doubted = append(f.doubted, c)
 		}

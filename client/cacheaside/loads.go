@@ -19,6 +19,8 @@ type Missing struct {
 	Replaces uint64   // as in op.Load
 	Unleased bool     // call the source without asking the cluster, and store nothing
 	Waited   Patience // for earlier loads
+
+	since uint64 // the leases from this token on are younger than the caller. 0 is unknown
 }
 
 // LoadConfig says how [Loads] deals with failures.

@@ -135,10 +135,8 @@ func anyAwaited(calls []*call, matches func(*call) bool) bool {
 	visited := map[*frame]bool{nil: true}
 	for queue := slices.Clone(calls); len(queue) > 0; queue = queue[1:] {
 		c := queue[0]
-		select {
-		case <-c.done:
+		if c.hasEnded() {
 			continue
-		default:
 		}
 		if matches(c) {
 			return true

@@ -3,6 +3,7 @@ package cacheaside
 import (
 	"context"
 	"slices"
+	"time"
 )
 
 // request is one caller of [Loads]. Only that caller changes it.
@@ -20,55 +21,86 @@ type request struct {
 	coveredFlights map[*flight]bool
 }
 
+// pending is a call that the caller waits for, and the position of its key.
+type pending struct {
+	*call
+	position int
+}
+
+func callsOf(waiting []pending) []*call {
+	calls := make([]*call, len(waiting))
+	for i, p := range waiting {
+		calls[i] = p.call
+	}
+	return calls
+}
+
+// run retries a key without waiting for the calls of the others. Otherwise the loads of different keys would add up.
 func (r *request) run() []Outcome {
 	outcomes := make([]Outcome, len(r.missing))
 	open := make([]int, len(r.missing))
 	for i := range open {
 		open[i] = i
 	}
-	for len(open) > 0 {
-		open = r.attempt(open, outcomes)
+	var waiting []pending
+	defer func() { r.leave(callsOf(waiting)) }() // after a panic
+	for len(open)+len(waiting) > 0 {
+		for n, c := range r.join(open) {
+			waiting = append(waiting, pending{c, open[n]})
+		}
+		r.await(waiting)
+		waiting, open = r.collect(waiting, outcomes)
 	}
 	return outcomes
 }
 
-// attempt fills the outcomes at the open positions. It returns those that need another call.
-func (r *request) attempt(open []int, outcomes []Outcome) (again []int) {
-	calls := r.join(open)
-	defer r.leave(calls)
-	for n, c := range calls {
-		i := open[n]
-		ended := r.await(c)
-		if ended && c.flight.request == r {
-			passOnPanic(c.result.Err)
-		}
-		switch {
-		case ended && r.accepts(c, &r.missing[i]):
-			outcomes[i] = c.result.Outcome
-		case r.ctx.Err() != nil:
-			outcomes[i] = Outcome{Err: GaveUp(r.ctx)}
-		default:
-			r.missing[i].Waited += c.result.waited
-			r.avoidsBatches = r.avoidsBatches || c.result.isSourceError && !c.result.isPrivate
-			again = append(again, i)
+// await returns when all calls or the context have ended. With several calls, it takes at most shortWatch.
+func (r *request) await(waiting []pending) {
+	var tick <-chan time.Time
+	if len(waiting) > 1 {
+		tick = time.After(shortWatch)
+	}
+	for _, p := range waiting {
+		select {
+		case <-p.done:
+		case <-tick:
+			return
+		case <-r.ctx.Done():
+			return
 		}
 	}
-	return again
 }
 
-// await prefers a result to the end of the context, since the caller may have waited for other keys until then.
-func (r *request) await(c *call) (ended bool) {
-	select {
-	case <-c.done:
-		return true
-	case <-r.ctx.Done():
+// collect fills the outcomes of the calls that have ended, or all if the context has. It also returns the positions that need another call.
+func (r *request) collect(waiting []pending, outcomes []Outcome) (rest []pending, again []int) {
+	var left []*call
+	gaveUp := r.ctx.Err() != nil
+	for _, p := range waiting {
+		ended := p.hasEnded()
+		if !ended && !gaveUp {
+			rest = append(rest, p)
+			continue
+		}
+		if ended && p.flight.request == r {
+			passOnPanic(p.result.Err)
+		}
+		left = append(left, p.call)
+		m := &r.missing[p.position]
+		if ended {
+			m.noteWait(p.call, r.came)
+		}
+		switch {
+		case ended && r.accepts(p.call, m):
+			outcomes[p.position] = p.result.Outcome
+		case gaveUp:
+			outcomes[p.position] = Outcome{Err: GaveUp(r.ctx)}
+		default:
+			r.avoidsBatches = r.avoidsBatches || p.result.isSourceError && !p.result.isPrivate
+			again = append(again, p.position)
+		}
 	}
-	select {
-	case <-c.done:
-		return true
-	default:
-		return false
-	}
+	r.leave(left)
+	return rest, again
 }
 
 // accepts reports whether the result of a call is the caller's outcome. An error needs no proof.
@@ -78,8 +110,9 @@ func (r *request) accepts(c *call, m *Missing) bool {
 	case res.isRetry:
 		return false
 	case !res.hasFailed():
-		isUnusable := res.IsForeign && res.Version == m.Replaces
-		return c.isProvenFor(r.came) && !isUnusable
+		isUnusable := res.IsForeign && res.Version != 0 && res.Version == m.Replaces
+		isYounger := m.since != 0 && res.sharedBy >= m.since
+		return (c.isProvenFor(r.came) || isYounger) && !isUnusable
 	case c.flight.request == r:
 		return true
 	case res.isPrivate:
@@ -114,6 +147,9 @@ func containsAll(missing []Missing, keys []string) bool {
 
 // join returns a call for each open position.
 func (r *request) join(open []int) []*call {
+	if len(open) == 0 {
+		return nil
+	}
 	calls := r.joinShared(open)
 	deadlocked := r.frame.beginWait(calls)
 	if len(deadlocked) == 0 {
@@ -152,6 +188,7 @@ func (r *request) joinShared(open []int) []*call {
 		c := index[m.Key]
 		isImpatient := m.Waited >= NoPatience
 		if c != nil && !(isImpatient && c.isWatching) {
+			c.hasNewCaller.Store(true)
 			c.flight.joined.Send()
 		} else {
 			if own == nil {
@@ -160,6 +197,7 @@ func (r *request) joinShared(open []int) []*call {
 			c = own.addLocked(m, index)
 		}
 		c.isImpatient = c.isImpatient || isImpatient
+		c.since = lowestToken(c.since, m.since)
 		c.flight.callers.Add(1)
 		calls[n] = c
 	}

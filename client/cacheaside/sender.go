@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
-	"github.com/ringraft/ringraft/internal/op/compat"
 	"github.com/ringraft/ringraft/internal/sys/tasks"
 	"github.com/ringraft/ringraft/transport/caller"
 )
@@ -102,7 +101,7 @@ func batchLen(items []*item) int {
 
 // sendBatch halves a batch that is refused, so that one key's trouble stays with that key.
 func (s *Sender) sendBatch(ctx context.Context, kind step, batch []*item, failsIfLocked bool) {
-	o := kind.newOp(batch, s.owner, compat.At(s.cluster.Caller.Map().FeatureLevel))
+	o := kind.newOp(batch, s.owner, s.cluster.facts())
 	opts := s.cluster.options(kind.level())
 	opts.Once = failsIfLocked
 	grace := kind.wait()

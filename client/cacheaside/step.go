@@ -20,10 +20,11 @@ const (
 	renewing
 	shortening // a renewal for shortLeaseTime
 	releasing
+	sharing
 	storing
 	watching // for longWatch
 	polling  // the same, for shortWatch
-	looking  // the same, without waiting
+	looking  // the same, without waiting. Only this answer is recent enough for a sighting
 )
 
 // item is one key of a step.
@@ -31,7 +32,8 @@ type item struct {
 	key      string
 	replaces uint64 // as in op.Load
 	token    uint64 // of the lease to store with, or as in op.WatchLoads
-	entry    Entry  // to store
+	since    uint64 // as in op.WatchLoads
+	entry    Entry  // to store. To share, its Bytes are as in share.go
 
 	submission *submission // of a shared request
 	isAnswered atomic.Bool
@@ -56,9 +58,9 @@ func (s step) wait() time.Duration {
 	}
 }
 
-// level makes the answer about a lease no older than that to its claim.
+// level makes the answer to a request that waits no older than that to the claim.
 func (s step) level() op.Level {
-	if s == reading {
+	if s == reading || s == looking {
 		return op.Fresh
 	}
 	return op.Session
@@ -79,6 +81,8 @@ func (s step) newOp(items []*item, owner uint64, facts *compat.Facts) op.Op {
 		return op.RenewLoads{Keys: keysOfItems(items), Owner: owner, TTL: shortLeaseTime.Milliseconds()}
 	case releasing:
 		return op.RenewLoads{Keys: keysOfItems(items), Owner: owner}
+	case sharing:
+		return shareOp(items)
 	case storing:
 		return storeOp(items)
 	default:
@@ -117,15 +121,24 @@ func storeOp(items []*item) op.Op {
 	return series
 }
 
+func shareOp(items []*item) op.Op {
+	results := make([]op.LoadResult, len(items))
+	for i, it := range items {
+		results[i] = op.LoadResult{Key: []byte(it.key), Token: it.token, Data: it.entry.Bytes}
+	}
+	return op.ShareLoads{Results: results}
+}
+
 func watchOp(items []*item, wait time.Duration, facts *compat.Facts) op.Op {
 	if !facts.LastingLoads {
 		return op.AwaitLoads{Loads: loadsOf(items), Wait: wait.Milliseconds()}
 	}
-	tokens := make([]uint64, len(items))
-	for i, it := range items {
-		tokens[i] = it.token
+	o := op.WatchLoads{Loads: loadsOf(items), Wait: wait.Milliseconds()}
+	for _, it := range items {
+		o.Tokens = append(o.Tokens, it.token)
+		o.Since = append(o.Since, it.since)
 	}
-	return op.WatchLoads{Loads: loadsOf(items), Tokens: tokens, Wait: wait.Milliseconds()}
+	return o
 }
 
 // answerOf returns the part of a result for the key at a position.
@@ -135,6 +148,8 @@ func answerOf(o op.Op, res *op.Result, position int) (op.Item, error) {
 		return op.Item{Value: res.Value, Version: res.Version, TTL: res.TTL, Found: res.Found}, nil
 	case o.Code() == op.CodeSeries:
 		return storeAnswerOf(res, position)
+	case o.Code() == op.CodeShareLoads:
+		return op.Item{}, nil
 	case o.Code() == op.CodeAwaitLoads && res.Unmet: // it tells no tokens
 		return op.Item{Version: 1, TTL: res.TTL}, nil
 	case position >= len(res.Items):

@@ -3,6 +3,7 @@ package cacheaside
 import "time"
 
 // load calls the source, stores the entries whose leases still hold, and releases the other leases. claimed is from before the claim.
+// A contested load shares its result even if it is stored, since a delete may come before a watcher has read it.
 func (f *flight) load(calls []*call, s slot, claimed time.Time) {
 	run := sourceRun{flight: f, frame: newFrame(f, keysOf(calls)), leased: withLease(calls)}
 	proof := f.loads.newProof()
@@ -17,12 +18,15 @@ func (f *flight) load(calls []*call, s slot, claimed time.Time) {
 	}
 	outcomes, failed := run.wait(s, claimed)
 	if failed.Err != nil {
-		f.release(run.leased)
+		f.shareFailure(run.leased)
+		f.release(withLease(run.leased))
 		f.reportUnseenPanic(failed.Err)
 		f.fail(failed, calls...)
 		return
 	}
+	f.shareOutcomes(calls, outcomes, func(c *call) bool { return c.isContested })
 	f.store(calls, outcomes)
+	f.shareOutcomes(calls, outcomes, func(c *call) bool { return c.isOutdated && !c.isContested })
 	f.release(withLease(calls))
 	for i, c := range calls {
 		if outcomes[i].hasFailed() {
@@ -66,18 +70,24 @@ func (f *flight) store(calls []*call, outcomes []Outcome) {
 				c.token = 0
 			}
 		case it.err == nil:
+			c.isOutdated = true
 		case f.loads.Strict && !f.refreshes:
 			o.Err = it.err
 		default:
 			hidden.add(c.key, it.err)
 			f.pause = failedRefreshPause
 		}
-		if IsOutage(it.err) { // the callers must not wait for the cluster a second time
-			c.token = 0
-			f.doubted = append(f.doubted, c)
+		if IsOutage(it.err) {
+			f.doubt(c)
 		}
 	}
 	hidden.report(f, "storing")
+}
+
+// doubt postpones the release of a lease, so that the callers do not wait for a silent cluster a second time.
+func (f *flight) doubt(c *call) {
+	c.token = 0
+	f.doubted = append(f.doubted, c)
 }
 
 // release ends leases before their calls end, so it cannot end that of the next call.
@@ -86,6 +96,9 @@ func (f *flight) release(calls []*call) {
 	items := itemsOf(calls)
 	f.loads.sender.share(f.ctx, releasing, items)
 	for i, c := range calls {
+		if items[i].err == nil && items[i].answer.Version == c.token {
+			c.seen = sighting{lease: c.token, proof: proof}
+		}
 		if items[i].provesLease() {
 			c.proof.Store(proof)
 		}

@@ -2,18 +2,10 @@ package cacheaside
 
 import (
 	"context"
+	"slices"
 	"time"
-)
 
-// Patience counts the loads for which a caller has waited in vain. At [NoPatience], it no longer waits for other processes, and loads without
-// a lease if one of them has it. Otherwise processes would take turns at a row that is never stored.
-type Patience int
-
-const (
-	// lostLoad was outdated, or its process has died. The next one will probably store its row.
-	lostLoad Patience = 1
-	// NoPatience is the cost of a load that has ended without a usable value: the row is missing, the source fails, or the cache is full.
-	NoPatience Patience = 2
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 const (
@@ -26,29 +18,44 @@ const (
 // watched is a call whose key another process loads.
 type watched struct {
 	*call
-	lease      uint64 // the token, or 0 before the first answer
+	claimed    uint64 // the proof from before the claim
 	known      uint64 // as in op.WatchLoads
+	wanted     uint64 // the lowest token whose shared result serves the callers who came before a sighting
 	isDoubtful bool   // the lease is outdated or short, so it will probably end without a value
 }
 
-// watch ends the calls as the loads of other processes end. proof is from before the claim, which has found their leases.
-func (f *flight) watch(calls []*call, proof uint64) {
+// watch ends the calls as the loads of other processes end. claimed is a proof from before the claim, which has found their leases.
+func (f *flight) watch(calls []*call, claimed uint64) {
 	ctx, cancel := context.WithCancel(f.ctx)
 	defer cancel()
 	defer context.AfterFunc(f.loads.ctx, cancel)()
 	setBlocked(calls, true)
 	open := make([]*watched, len(calls))
 	for i, c := range calls {
-		open[i] = &watched{call: c}
+		open[i] = &watched{call: c, claimed: claimed}
 	}
-	for kind := looking; len(open) > 0; kind = f.nextWatch(open) {
+	for kind := looking; len(open) > 0; kind = f.nextWatch(open, kind) {
 		items := make([]*item, len(open))
 		for i, w := range open {
-			items[i] = &item{key: w.key, replaces: w.replaces, token: w.known}
+			items[i] = w.prepare(kind)
+		}
+		var proof uint64
+		if kind == looking {
+			proof = f.loads.newProof()
 		}
 		f.loads.sender.send(ctx, kind, items, false)
 		open = f.update(open, items, proof)
 	}
+}
+
+func (w *watched) prepare(kind step) *item {
+	if kind == looking {
+		w.hasNewCaller.Store(false)
+	}
+	if kind == watching {
+		w.seen.isLongAgo = true
+	}
+	return &item{key: w.key, replaces: w.replaces, token: w.known, since: lowestToken(w.flight.loads.sinceOf(w.call), w.wanted)}
 }
 
 // beginWatch returns false if a caller of c has no patience left.
@@ -59,14 +66,19 @@ func (l *Loads) beginWatch(c *call) bool {
 	return c.isWatching
 }
 
-func (f *flight) nextWatch(open []*watched) step {
-	if len(open) > 1 || f.isNested.Load() {
+// nextWatch polls a doubtful lease, so that the callers who join soon get a sighting of it.
+func (f *flight) nextWatch(open []*watched, last step) step {
+	hasNewCaller := slices.ContainsFunc(open, func(w *watched) bool { return w.hasNewCaller.Load() })
+	switch {
+	case hasNewCaller && last != looking:
+		return looking
+	case len(open) != 1 || open[0].isDoubtful || f.isNested.Load():
 		return polling
 	}
 	return watching
 }
 
-// update takes the answers, and returns the calls that still wait.
+// update takes the answers, and returns the calls that still wait. proof is from before the request, or 0 if the answers may be older.
 func (f *flight) update(open []*watched, items []*item, proof uint64) (waiting []*watched) {
 	var hidden failures
 	for i, w := range open {
@@ -80,11 +92,9 @@ func (f *flight) update(open []*watched, items []*item, proof uint64) (waiting [
 		case it.err != nil:
 			f.finish(failure(it.err), w.call)
 		case it.answer.Found:
-			w.proof.Store(proof)
-			f.loads.sender.cluster.Wrote(w.key) // a near cache may not have heard of the value yet
-			f.finish(result{Outcome: Outcome{Entry: entryOf(&it.answer), IsForeign: true}, waited: lostLoad}, w.call)
+			f.finish(w.resultOf(&it.answer, proof), w.call)
 		default:
-			waited, ends := w.note(it)
+			waited, ends := w.note(it, proof)
 			if ends {
 				f.finish(result{isRetry: true, waited: waited}, w.call)
 			} else {
@@ -96,21 +106,50 @@ func (f *flight) update(open []*watched, items []*item, proof uint64) (waiting [
 	return waiting
 }
 
+// resultOf takes the answer for a key with a value or a shared result.
+func (w *watched) resultOf(answer *op.Item, proof uint64) result {
+	token, data := answer.SharedResult()
+	if token == 0 {
+		w.proof.Store(max(proof, w.claimed))
+		w.flight.loads.sender.cluster.Wrote(w.key) // a near cache may not have heard of the value yet
+		return result{Outcome: Outcome{Entry: entryOf(answer), IsForeign: true}, waited: lostLoad}
+	}
+	if token != w.seen.lease {
+		w.proof.Store(0)
+	}
+	shared := sharedResult(token, data)
+	if w.seen.lease == 0 && !shared.isRetry { // it was there at once
+		shared.waited = 0
+	}
+	return shared
+}
+
 // note takes the answer for a key without a value, and decides whether the call ends.
-func (w *watched) note(it *item) (waited Patience, ends bool) {
+func (w *watched) note(it *item, proof uint64) (waited Patience, ends bool) {
 	lease := it.answer.Version
-	if lease == 0 || w.lease != 0 && lease != w.lease {
-		if w.lease == 0 || w.isDoubtful {
+	if lease == 0 || w.seen.lease != 0 && lease != w.seen.lease {
+		if w.seen.lease == 0 || w.isDoubtful {
 			return lostLoad, true
 		}
 		return NoPatience, true
 	}
 	isShort := it.answer.TTL <= shortLeaseTime.Milliseconds()
-	w.lease = lease
+	if proof != 0 {
+		w.noteSighting(&it.answer, proof)
+	}
 	w.known = it.answer.KnownLease()
 	w.isDoubtful = isShort || it.answer.IsOutdatedLease()
 	if isShort && w.flight.isNested.Load() { // the holder may wait for a source of this process
 		return NoPatience, true
 	}
 	return 0, w.flight.callers.Load() == 0
+}
+
+func (w *watched) noteSighting(lease *op.Item, proof uint64) {
+	w.seen = sighting{lease: lease.Version, proof: proof}
+	w.wanted = lowestToken(w.wanted, lease.Version+1)
+	if !lease.IsOutdatedLease() {
+		w.proof.Store(proof)
+		w.wanted = lease.Version
+	}
 }

@@ -43,6 +43,21 @@ var loadFaults = []fault{
 		nets:  []net{{cacheRules}},
 	},
 	{
+		name: "unshared", what: "No load shares its result with other processes.",
+		edits: []edit{{`if c.token == 0 || !isChosen(c) ||`, `if true || !isChosen(c) ||`}},
+		nets:  []net{{"TestSimProcessesShareOneLoadOfARowThatKeepsChanging"}},
+	},
+	{
+		name: "oldshared", what: "A caller takes the shared result of a load that was outdated when it came.",
+		edits: []edit{{`m.since = lowestToken(m.since, c.seen.lease+1)`, `m.since = lowestToken(m.since, c.seen.lease)`}},
+		nets:  []net{{cacheModel}},
+	},
+	{
+		name: "clearmarks", what: "A follower's fresh read misses that Clear has outdated a lease.",
+		edits: []edit{{`op.CodeSetClock, op.CodeOutdateLoads:`, `op.CodeSetClock:`}},
+		nets:  []net{{cacheModel}},
+	},
+	{
 		name: "batcherror", what: "A caller takes the error of a batch that has other keys.",
 		edits: []edit{{`return !res.isSourceError || r.hasAllKeysOf(c.flight)`, `return true`}},
 		nets:  []net{{cacheRules}},

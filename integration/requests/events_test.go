@@ -237,7 +237,7 @@ func goAwaitLoad(b *batch, i int) error {
 	loads := []op.Load{{Key: []byte(b.name(i))}}
 	var request op.Op = op.AwaitLoads{Loads: loads, Wait: op.MaxWait}
 	if i%2 == 1 && compat.At(direct.Of(b.client).CacheAside().Caller.Map().FeatureLevel).LastingLoads {
-		request = op.WatchLoads{Loads: loads, Tokens: []uint64{1}, Wait: op.MaxWait}
+		request = op.WatchLoads{Loads: loads, Tokens: []uint64{1}, Since: []uint64{1}, Wait: op.MaxWait}
 	}
 	res, err := direct.Of(b.client).Ask(b.ctx, request, client.Session)
 	if err := want(len(res.Items), 1, err); err != nil {

@@ -47,6 +47,7 @@ var KeyDecoders = Decoders{
 	CodeAwaitLoads:     (*Decoder).awaitLoads,
 	CodeWatchLoads:     (*Decoder).watchLoads,
 	CodeClaimLasting:   (*Decoder).claimLasting,
+	CodeShareLoads:     (*Decoder).shareLoads,
 	CodeOutdateLoads:   (*Decoder).outdateLoads,
 	CodeClaimLoads:     (*Decoder).claimLoads,
 	CodeRenewLoads:     (*Decoder).renewLoads,

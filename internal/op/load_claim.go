@@ -3,7 +3,8 @@ package op
 import "cmp"
 
 // ClaimLoads takes the load leases of keys of one group. It gets none for a key that has a usable value, or whose lease belongs to another
-// owner. Result: Items has one item per key. Its Version is the token of the lease, or 0.
+// owner. Result: Items has one item per key. Its Version is the token of the lease, or 0. For a new lasting lease, Found says that the
+// last load was outdated or has shared its result, see [ShareLoads].
 type ClaimLoads struct {
 	Loads []Load
 	Owner uint64 // random
@@ -79,6 +80,7 @@ func (o ClaimLoads) Apply(s State) Result {
 			return Fail(err) // the owner releases the earlier ones
 		}
 		res.Items[i].Version = token
+		res.Items[i].Found = o.Lasting && isContested(s, o.Loads[i].Key)
 	}
 	return res
 }
@@ -130,10 +132,13 @@ func (o RenewLoads) Apply(s State) Result {
 			continue
 		}
 		items[i] = lease.item()
-		if o.TTL == 0 {
-			s.Remove(s.SlotHash().LeaseKey(key))
-		} else {
+		if o.TTL != 0 {
 			s.Amend(s.SlotHash().LeaseKey(key), s.Now()+o.TTL, true)
+			continue
+		}
+		s.Remove(s.SlotHash().LeaseKey(key))
+		if lease.outdated {
+			markContested(s.(Group), key)
 		}
 	}
 	return Result{Items: items}

@@ -5,12 +5,13 @@ import "cmp"
 // WatchLoads tells what has become of the loads of keys of one group. It waits while each key still has the lease that the sender knows.
 // Only a change of the first one ends that wait early.
 //
-// Result: Items has one item per key. If the key has a usable value, it is as for [MGet]. Otherwise Version is the token of the lease or 0,
-// and TTL is how long that lasts. See also [Item.IsOutdatedLease]. Unmet says that nothing has changed. Then Next is the key of the first lease,
-// and TTL is that of its item.
+// Result: Items has one item per key. If the key has a usable value, it is as for [MGet]. Otherwise it may be an [Item.SharedResult].
+// Otherwise Version is the token of the lease or 0, and TTL is how long that lasts. See also [Item.IsOutdatedLease]. Unmet says that nothing
+// has changed. Then Next is the key of the first lease, and TTL is that of its item.
 type WatchLoads struct {
 	Loads  []Load
 	Tokens []uint64 // of the known leases, one for each load. 0 is none, and the complement stands for an outdated lease
+	Since  []uint64 // for each load, the lowest token whose shared result is wanted. 0 wants none
 	Wait   int64    // how long the answer may take, in ms
 }
 
@@ -20,29 +21,33 @@ func (o WatchLoads) KeyAt(_ Hash, i int) []byte { return o.Loads[i].Key }
 func (o WatchLoads) Patience() int64            { return o.Wait }
 
 func (o WatchLoads) Check(l Limits) *Error {
-	if len(o.Tokens) != len(o.Loads) {
-		return Invalid("tokens", "are %d for %d keys", len(o.Tokens), len(o.Loads))
+	if len(o.Tokens) != len(o.Loads) || len(o.Since) != len(o.Loads) {
+		return Invalid("tokens", "are %d, and since has %d, for %d keys", len(o.Tokens), len(o.Since), len(o.Loads))
 	}
 	return cmp.Or(checkKeys(keysOfLoads(o.Loads), l), CheckWait(o.Wait))
 }
 
 func (o WatchLoads) AppendTo(b []byte) []byte {
-	return AppendInt(AppendBytes(appendLoads(b, o.Loads), Words(o.Tokens...)), o.Wait)
+	b = AppendBytes(appendLoads(b, o.Loads), Words(o.Tokens...))
+	return AppendInt(AppendBytes(b, Words(o.Since...)), o.Wait)
 }
 
 func (r *Decoder) watchLoads() Op {
-	o := WatchLoads{Loads: r.loads()}
-	words := r.Bytes("tokens")
-	o.Wait = r.Int("wait")
-	if len(words) != 8*len(o.Loads) {
-		r.Fail("tokens: needs 8 bytes for each key")
-		return o
+	loads := r.loads()
+	return WatchLoads{Loads: loads, Tokens: r.tokens("tokens", len(loads)), Since: r.tokens("since", len(loads)), Wait: r.Int("wait")}
+}
+
+func (r *Decoder) tokens(field string, keys int) []uint64 {
+	words := r.Bytes(field)
+	if len(words) != 8*keys {
+		r.Fail("%s: needs 8 bytes for each key", field)
+		return nil
 	}
-	o.Tokens = make([]uint64, len(o.Loads))
-	for i := range o.Tokens {
-		o.Tokens[i] = WordAt(words, i)
+	tokens := make([]uint64, keys)
+	for i := range tokens {
+		tokens[i] = WordAt(words, i)
 	}
-	return o
+	return tokens
 }
 
 func (o WatchLoads) Read(v View) Result {
@@ -53,6 +58,12 @@ func (o WatchLoads) Read(v View) Result {
 		if !l.isNeeded(v.Peek(l.Key)) {
 			values.Keys = append(values.Keys, l.Key)
 			positions = append(positions, i)
+			continue
+		}
+		shared := sharedResultOf(v, l.Key)
+		if o.Since[i] != 0 && shared.Token >= o.Since[i] {
+			res.Items[i] = shared.item()
+			res.Unmet = false
 			continue
 		}
 		lease := leaseOf(v, l.Key)

@@ -13,6 +13,8 @@ type Group interface {
 
 	// RoomForPieces returns an error unless so many more logical bytes of drafts and staged operations fit.
 	RoomForPieces(bytes int64) *Error
+	// HasSpareRation reports whether the nodes' own records would take at most half of their [Ration] with so many more bytes.
+	HasSpareRation(bytes int64) bool
 	// SetOverdraft lets the following changes exceed the limits.
 	SetOverdraft(Overdraft) (before Overdraft)
 	// SpareSessions lets the rest of the command count no sessions towards the limit, as far as they have room of their own.

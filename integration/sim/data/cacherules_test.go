@@ -41,12 +41,13 @@ type loaderMix struct {
 
 func TestSimLoadsFollowTheirRules(t *testing.T) {
 	for name, mix := range map[string]loaderMix{
-		"failing rows":          {fails: true, processes: 4, mostAtOnce: 1, longest: 2 * ruleLoad},
-		"hanging rows":          {hangs: true, processes: 4, mostAtOnce: 1, longest: 2 * ruleLoad},
-		"deletes":               {deletes: true, batches: true, outlives: true, processes: 1, mostAtOnce: 1, longest: 2 * ruleLoad},
-		"deletes in processes":  {deletes: true, batches: true, outlives: true, processes: 4, mostAtOnce: 1, longest: 3 * ruleLoad},
-		"failing batches":       {fails: true, batches: true, processes: 1, longest: 2 * ruleLoad},
-		"nested, under a limit": {nests: true, batches: true, deletes: true, outlives: true, processes: 3, limit: 2, longest: ruleTimeout},
+		"failing rows":                 {fails: true, processes: 4, mostAtOnce: 1, longest: 2 * ruleLoad},
+		"hanging rows":                 {hangs: true, processes: 4, mostAtOnce: 1, longest: 2 * ruleLoad},
+		"deletes":                      {deletes: true, batches: true, outlives: true, processes: 1, mostAtOnce: 1, longest: 2 * ruleLoad},
+		"deletes in processes":         {deletes: true, batches: true, outlives: true, processes: 4, mostAtOnce: 1, longest: 2 * ruleLoad},
+		"failing batches":              {fails: true, batches: true, processes: 1, longest: 2 * ruleLoad},
+		"failing batches in processes": {fails: true, batches: true, processes: 4, longest: 2 * ruleLoad},
+		"nested, under a limit":        {nests: true, batches: true, deletes: true, outlives: true, processes: 3, limit: 2, longest: ruleTimeout},
 	} {
 		for seed := range suite.OrLong(1, 30) {
 			t.Run(fmt.Sprintf("%s, seed %d", name, seed), func(t *testing.T) {

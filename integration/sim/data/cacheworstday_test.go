@@ -16,6 +16,7 @@ import (
 	"github.com/ringraft/ringraft/client"
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/op/txnop"
 )
 
@@ -48,6 +49,86 @@ func TestSimNobodyWaitsForMoreThanTwoLoadsThatStoreNothing(t *testing.T) {
 			}
 			all.Wait()
 		}
+	})
+}
+
+// Each load is outdated, so none stores its row.
+func TestSimProcessesShareOneLoadOfARowThatKeepsChanging(t *testing.T) {
+	for name, loadErr := range map[string]error{"present": nil, "missing": cache.ErrNotFound} {
+		t.Run(name, func(t *testing.T) {
+			simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) { readChangingRow(t, c, loadErr) })
+		})
+	}
+}
+
+func readChangingRow(t *testing.T, c *simcluster.Cluster, loadErr error) {
+	var row rowModel
+	var running atomic.Int64
+	load := func(context.Context) (string, error) {
+		defer running.Add(-1)
+		n := running.Add(1)
+		if n > 1 {
+			t.Errorf("%d loads at once", n)
+		}
+		version := row.committed.Load()
+		time.Sleep(time.Second)
+		return fmt.Sprintf("%09d", version), loadErr
+	}
+	end := time.Now().Add(10 * time.Second)
+	var all sync.WaitGroup
+	for caller := range 12 {
+		rows := newRows(c, caller%3, cache.Config{})
+		t.Cleanup(rows.Close)
+		all.Go(func() {
+			for time.Now().Before(end) {
+				time.Sleep(time.Duration(1+caller) * 70 * time.Millisecond)
+				oldest := fmt.Sprintf("%09d", row.invalidated.Load())
+				began := time.Now()
+				got, err := rows.Get(t.Context(), "k", load)
+				took := time.Since(began)
+				if !errors.Is(err, loadErr) || err == nil && got < oldest || took > 2*time.Second+4*atOnce {
+					t.Errorf("got %q, %v after %v; want at least %q, or %v, after two loads", got, err, took, oldest, loadErr)
+				}
+			}
+		})
+	}
+	for time.Now().Before(end.Add(4 * time.Second)) {
+		version := row.committed.Add(1)
+		c.Do(op.Delete{Key: []byte("k")}, op.Local)
+		row.invalidated.Store(version)
+		time.Sleep(10 * time.Millisecond)
+	}
+	all.Wait()
+}
+
+func TestSimASharedResultNeedsItsLeaseAndSpareRoom(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "4MiB"}, op.Local)
+		time.Sleep(time.Second)
+		loads := []op.Load{{Key: []byte("k")}}
+		token := c.Do(op.ClaimLoads{Loads: loads, Owner: 1, TTL: 6000, Lasting: true}, op.Local).Items[0].Version
+		shared := c.Do(op.ShareLoads{Results: []op.LoadResult{
+			{Key: []byte("k"), Token: token, Data: []byte("row")},
+			{Key: []byte("k"), Token: token + 1, Data: []byte("of another lease")},
+			{Key: []byte("k"), Token: token, Data: make([]byte, 300<<10)},
+			{Key: []byte("unclaimed"), Data: []byte("of no lease")},
+		}}, op.Local)
+		if shared.Number != 1 {
+			t.Errorf("%d results are kept, want 1", shared.Number)
+		}
+		want := func(since uint64, data string) {
+			t.Helper()
+			_, got := c.Do(op.WatchLoads{Loads: loads, Tokens: []uint64{0}, Since: []uint64{since}}, op.Fresh).Items[0].SharedResult()
+			if string(got) != data {
+				t.Errorf("since %d: got %.20q, want %q", since, got, data)
+			}
+		}
+		c.Do(op.Delete{Key: []byte("k")}, op.Local)
+		want(token, "row")
+		want(token+1, "")
+		want(0, "")
+		time.Sleep(3 * time.Second)
+		want(token, "")
 	})
 }
 

@@ -98,6 +98,11 @@ func (a *Admission) admitToShares(grow op.Ration) *op.Error {
 	return nil
 }
 
+// HasSpareRation is for records that may be left out. They must not take the room of those that a request needs.
+func (a *Admission) HasSpareRation(cost int64) bool {
+	return a.removeEndedUntil(func() bool { return a.records.Census().Rationed().Nodes+cost <= a.Limits().Answers()/2 })
+}
+
 // AdmitToTables is Room for sessions and transactions. Under rules they have a margin, so that a full group can still delete.
 func (a *Admission) AdmitToTables(grow int64) *op.Error {
 	limits := a.Limits()

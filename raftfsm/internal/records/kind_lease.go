@@ -17,6 +17,9 @@ type Leases struct {
 }
 
 func indexLease(t *Table, r lru.Ref, sign int64) {
+	if !op.IsLeaseKey(r.Key) {
+		return
+	}
 	if sign < 0 {
 		delete(t.leases.keys, string(r.Key))
 		return

@@ -52,6 +52,7 @@ type (
 		op.Policies
 		Room(grow int64, rationed op.Ration) *op.Error
 		RoomForPieces(bytes int64) *op.Error
+		HasSpareRation(bytes int64) bool
 		Fits(grow int64) bool
 		SetOverdraft(op.Overdraft) (before op.Overdraft)
 		SpareSessions()
