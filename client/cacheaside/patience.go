@@ -30,6 +30,13 @@ func (m *Missing) noteWait(c *call, came Arrival) {
 	}
 }
 
+// refuse keeps the next call from asking for the same shared result again.
+func (m *Missing) refuse(sharedBy uint64) {
+	if m.since != 0 {
+		m.since = max(m.since, sharedBy+1)
+	}
+}
+
 // sinceOf returns the lowest token whose result a caller of c could take without further proof, or 0.
 func (l *Loads) sinceOf(c *call) uint64 {
 	l.mu.Lock()

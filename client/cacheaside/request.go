@@ -96,6 +96,7 @@ func (r *request) collect(waiting []pending, outcomes []Outcome) (rest []pending
 			outcomes[p.position] = Outcome{Err: GaveUp(r.ctx)}
 		default:
 			r.avoidsBatches = r.avoidsBatches || p.result.isSourceError && !p.result.isPrivate
+			m.refuse(p.result.sharedBy)
 			again = append(again, p.position)
 		}
 	}

@@ -51,7 +51,7 @@ func (f *flight) share(items []*item) {
 // sharedResult decodes what the holder of the lease with token has shared.
 func sharedResult(token uint64, data []byte) result {
 	if len(data) == 0 || data[0] >= sharedFailure {
-		return result{isRetry: true, isSourceError: true, waited: NoPatience}
+		return result{isRetry: true, isSourceError: true, sharedBy: token, waited: NoPatience}
 	}
 	entry := Entry{Bytes: data[1:], Found: data[0] == sharedValue}
 	return result{Outcome: Outcome{Entry: entry, IsForeign: true}, sharedBy: token, waited: lostLoad}
