@@ -61,7 +61,7 @@ func TestSimRedisCommandsWinOverALoad(t *testing.T) {
 				_, err := rows.Get(t.Context(), name, func(context.Context) (string, error) {
 					err := pipelineOn(conn, strings.NewReplacer("KEY", "row:"+name, "LONG", longScript), tt.commands)
 					removesLease := strings.Contains(tt.commands, "set KEY") || strings.Contains(tt.commands, "LONG")
-					lease := c.Do(op.WatchLoads{Loads: []op.Load{{Key: []byte("row:" + name)}}, Tokens: []uint64{0}}, op.Linearizable).Items[0]
+					lease := c.Do(op.WatchLoads{Loads: []op.Load{{Key: []byte("row:" + name)}}, Tokens: []uint64{0}, Since: []uint64{0}}, op.Linearizable).Items[0]
 					if tt.want == "new" && !removesLease && !lease.IsOutdatedLease() {
 						t.Errorf("%s at %s: another process need not wait for the old load: the lease is %+v", tt.commands, node.ID, lease)
 					}
