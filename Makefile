@@ -127,6 +127,7 @@ flakes: ## repeat the tests of each package
 WALKS ?= 1000000
 walks: ## change clusters at random, in models
 	go test ./placement ./shard/internal/members -count=1 -run 'RandomWalks|StepsKeepAMajority' -rapid.checks $(WALKS) -timeout 0
+	go test ./placement -count=1 -v -run CopysetsOutlast -changes 1000
 
 # siege lets hostile clients do at one node all that is known to hurt one, for SIEGE, while good
 # clients use all nodes. It tells how long these had to wait, with and without the hostile ones.

@@ -9,7 +9,7 @@
 //
 //   - The methods of [Map] check and apply changes. The meta group replays them from its log, so their results never change for a feature
 //     level. That is why they still ask for levels below compat.Oldest.
-//   - A [Planner] chooses the next changes: moves and splits (next.go), shares (division.go), loans (loans.go) and the bonus (bonus.go).
+//   - A [Planner] chooses the next changes: moves and splits (next.go), copysets (gather.go), shares (division.go), loans (loans.go) and the bonus (bonus.go).
 //
 // [Nodes], [Groups] and the [SlotTable] answer the questions that need only one list. Only the map changes them, together with its epoch.
 //
@@ -19,8 +19,7 @@
 //   - no two groups differ by more than one slot;
 //   - no two nodes differ by more than one replica, nor by more than one first
 //     preference, which is the group's leader while all is well;
-//   - while one node of n is missing, no node leads more than one group above
-//     groups/(n-1), rounded up.
+//   - while one node is missing, the other members of its copysets share its groups evenly.
 //
 // A later group takes half of the slots of one other group. No other slot moves.
 package placement

@@ -74,7 +74,7 @@ func TestOneMoreNodeSeparatesTheReplicasOfAFullCache(t *testing.T) {
 
 func TestALowerLimitSeparatesReplicasThatLackRoom(t *testing.T) {
 	t.Parallel()
-	for _, m := range []Map{onMachines(t, 10, "aabbc"), grownOn(t, onMachines(t, 10, "abcab"), 'd')} {
+	for _, m := range []Map{onMachines(t, 10, "aabbc"), grownOn(t, onMachines(t, 10, "aaabc"), 'd')} {
 		_, m = NewPlanner(m, filled(m, 10)).Foresee()
 		if len(sharingGroups(m)) == 0 {
 			t.Fatalf("%d nodes: all replicas are apart, although that costs room", len(m.Nodes))

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/placement"
 )
 
@@ -22,10 +23,11 @@ type fleet struct {
 	silent time.Duration            // since when the nodes in Silent are
 	ends   map[uint64]time.Duration // when the changes of groups are done
 
-	sent  int64
-	moves int
-	moved map[string]bool // replicas that came since the fleet was formed, by group and node
-	loads []load          // over time
+	sent     int64
+	gathered int64 // the part of it for fewer copysets
+	moves    int
+	moved    map[string]bool // replicas that came since the fleet was formed, by group and node
+	loads    []load          // over time
 }
 
 // load is the lowest, the mean and the highest load of the nodes at a time, in bytes.
@@ -58,6 +60,7 @@ func newFleet(t *testing.T, nodes, groups int, data int64) *fleet {
 	if f.Map, err = placement.New("c1", all, groups, 3, placement.Settings{}); err != nil {
 		t.Fatal(err)
 	}
+	f.change(f.WithFeatures(op.NewestFeatures))
 	_, f.Map = placement.NewPlanner(f.Map, f.Report).Foresee()
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, g := range f.Slots {
@@ -96,7 +99,7 @@ func (f *fleet) settle() {
 
 func (f *fleet) begin(p placement.Proposal) {
 	f.change(f.WithChange(p.Group, p.Change))
-	if from := p.Change.Drop.Node; f.moved[fmt.Sprint(p.Group, from)] {
+	if from := p.Change.Drop.Node; f.moved[fmt.Sprint(p.Group, from)] && !p.Change.Gathers {
 		f.t.Errorf("group %d: the replica on %s moves again: %s", p.Group, from, p.Change.Why)
 	}
 	f.moved[fmt.Sprint(p.Group, p.Change.Add.Node)] = true
@@ -104,6 +107,9 @@ func (f *fleet) begin(p placement.Proposal) {
 		f.t.Fatalf("the moves do not end: %+v", p)
 	}
 	f.sent += f.Bytes[p.Group]
+	if p.Change.Gathers {
+		f.gathered += f.Bytes[p.Group]
+	}
 	sending := time.Duration(float64(f.Bytes[p.Group]) / float64(f.Settings.Speed()) * float64(time.Second))
 	f.ends[p.Group] = (f.now + steps + sending).Truncate(time.Second) + time.Second
 }

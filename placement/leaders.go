@@ -1,6 +1,9 @@
 package placement
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // EvenLeaders returns the replicas that should become preferred leaders, so that the nodes lead as evenly as their replicas allow.
 // Moves and splits even out only memory. It returns none if all data nodes hold all groups, see [Map.WithOneLeader].
@@ -45,3 +48,24 @@ func (p *round) wantedLeaders() (leaders int) {
 	}
 	return leaders
 }
+
+// splitForLeaders is for a cluster that has enough groups, but a copyset with fewer groups than nodes.
+func (p *round) splitForLeaders() {
+	if p.wantedLeaders() == 0 || !p.maySplitUnasked() || !p.isCalm() || p.anyChanges() || len(p.Groups) >= p.mostGroups(p.Nodes.numData()) {
+		return
+	}
+	leaders := make(map[uint64]string, len(p.Groups))
+	for _, g := range p.Groups {
+		leaders[g.ID] = g.Replicas[0].Node
+	}
+	for _, preferred := range p.EvenLeaders() {
+		leaders[preferred.Group] = preferred.Node
+	}
+	leading := slices.Collect(maps.Values(leaders))
+	isIdle := func(n host) bool { return n.takesWarm() && n.warm > 0 && !slices.Contains(leading, n.ID) }
+	if slices.ContainsFunc(p.hosts, isIdle) {
+		p.split(forLeaders)
+	}
+}
+
+const forLeaders = "a node would lead no group"

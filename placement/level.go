@@ -2,7 +2,10 @@ package placement
 
 import (
 	"cmp"
+	"math"
 	"slices"
+
+	"github.com/ringraft/ringraft/placement/internal/copyset"
 )
 
 // level moves warm replicas from nodes with a high load to nodes with a low one. The load of a node is the bytes of its replicas,
@@ -61,7 +64,8 @@ func (p *round) relief(to int, at [][]held) *move {
 			case g.place == 0:
 				gain /= 2
 			}
-			if gain *= g.weight; gain <= free || g.changes || g.source < 0 || !p.mayRelieve(g.hostedGroup, g.place, to) {
+			gain *= g.weight * overlapFactor(p.overlap.Move(g.nodes, g.place, to))
+			if gain <= free || g.changes || g.source < 0 || !p.mayRelieve(g.hostedGroup, g.place, to) {
 				continue
 			}
 			most = max(most, gain)
@@ -74,6 +78,11 @@ func (p *round) relief(to int, at [][]held) *move {
 		return nil
 	}
 	return best
+}
+
+// overlapFactor halves the gain of a move for two new pairs of nodes. With more weight, replicas would take detours.
+func overlapFactor(e copyset.Effect) float64 {
+	return math.Exp2(-float64(e.Cost) / (2 * copyset.NewPairCost))
 }
 
 // gain returns by how much a move of bytes between two nodes lowers the higher load, or 0. It must be more than half of the bytes. So no replica

@@ -131,12 +131,13 @@ type candidate struct {
 	wrongRole  int // 1 if the replica is cold where a warm one is wanted, or the reverse
 	crowding   int
 	load       float64 // afterwards
+	overlap    int     // see copyset.Effect.Cost
 	node       int
 	cold       bool
 }
 
 func (c candidate) beats(other candidate) bool {
-	return cmp.Or(c.neighbours-other.neighbours, c.wrongRole-other.wrongRole, c.crowding-other.crowding, cmp.Compare(c.load, other.load)) < 0
+	return cmp.Or(c.neighbours-other.neighbours, c.wrongRole-other.wrongRole, c.crowding-other.crowding, cmp.Compare(c.load, other.load), c.overlap-other.overlap) < 0
 }
 
 // best returns the move of the replica at a place to the best candidate, or nil. A patient group waits until that node is free. Each group
@@ -172,7 +173,7 @@ func (p *round) best(g *hostedGroup, from int, roles roleChoice, patient bool) *
 // candidate rates a node for a replica instead of the one at a place.
 func (p *round) candidate(g *hostedGroup, from, node int, roles roleChoice) (c candidate, suits bool) {
 	n := &p.hosts[node]
-	c = candidate{node: node, neighbours: p.neighbours(g, n, from)}
+	c = candidate{node: node, neighbours: p.neighbours(g, n, from), overlap: p.overlap.Move(g.nodes, from, node).Cost}
 	_, reads := g.reader(n.ID) // a reader has its records in memory, so it begins to vote as a warm replica
 	if (!roles.cold || reads) && p.suits(g, node) {
 		if roles.cold {

@@ -61,7 +61,8 @@ type Proposal struct {
 // Next returns the changes that should begin now, the most urgent first. It settles: once they and their successors
 // are done, it returns none. The same arguments give the same result.
 //
-// A node gets or wakes one replica at a time, and sends one. At most a quarter of the groups change, but for splits on different nodes.
+// A node gets or wakes one replica at a time, and sends one. At most a quarter of the groups change, but for splits on different nodes
+// and for one exchange of two replicas.
 func (pl Planner) Next() []Proposal {
 	p := pl.plan()
 	return append(p.found, pl.nextReaders(p.space, p.found)...)
@@ -97,8 +98,10 @@ func (pl Planner) plan() *round {
 	default:
 		p.level()
 	}
-	if len(p.found) == 0 && !p.waiting && balanced && !pl.report.onlyMoves {
-		p.levelDisks()
+	for _, refine := range []func(){p.levelDisks, p.gather, p.splitForLeaders} {
+		if len(p.found) == 0 && !p.waiting && balanced && !pl.report.onlyMoves {
+			refine()
+		}
 	}
 	return p
 }

@@ -3,6 +3,8 @@ package placement
 import (
 	"fmt"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // BenchmarkNext plans for the largest cluster: when nothing is to do, and when half of the nodes have just joined. It does so with
@@ -29,6 +31,7 @@ func BenchmarkNext(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
+			m.FeatureLevel = op.NewestFeatures
 			for _, g := range m.Slots {
 				r.Bytes[g] += 256 << 20
 			}

@@ -45,7 +45,7 @@ func newWalk(t *rapid.T) *walk {
 	}
 	w.roles = rapid.IntRange(0, 2).Draw(t, "roles") > 0
 	if w.roles {
-		w.FeatureLevel = op.FewerReplicas
+		w.FeatureLevel = rapid.SampledFrom([]uint64{op.FewerReplicas, op.NewestFeatures}).Draw(t, "level")
 		w.Settings.MemoryCopies = rapid.SampledFrom([]int{0, 2}).Draw(t, "memory-copies")
 		w.Absent = map[string]bool{}
 		w.followRoles()

@@ -193,7 +193,7 @@ func TestSplitsKeepTheRoles(t *testing.T) {
 
 var growFrom = flag.Int("grow-from", 70, "nodes from which a cluster with two copies grows to 86")
 
-// TestLargeClustersWithTwoCopiesUseTheirMemory however they came about. The disks are even, and a failure spreads the waking.
+// TestLargeClustersWithTwoCopiesUseTheirMemory however they came about. The disks are even too.
 func TestLargeClustersWithTwoCopiesUseTheirMemory(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
@@ -230,9 +230,8 @@ func TestLargeClustersWithTwoCopiesUseTheirMemory(t *testing.T) {
 				disk = max(disk, n.disk*nodes/(3*wholeShare))
 			}
 			used := float64(m.Capacity()) / (nodes * 1000 << 20 / 2)
-			peers := slices.Max(slices.Collect(maps.Values(p.peers))) / (2 * wholeShare / nodes)
-			t.Logf("%d groups hold %.1f %% of the memory, after %d copies; the fullest disk has %.0f %% of the mean; one peer has up to %.0f %% of a node's groups", len(m.Groups), 100*used, copies, 100*disk, 100*peers)
-			if used < 0.92 || disk > 1.2 || peers > 0.4 {
+			t.Logf("%d groups hold %.1f %% of the memory, after %d copies; the fullest disk has %.0f %% of the mean; %d pairs share a group", len(m.Groups), 100*used, copies, 100*disk, p.overlap.Pairs())
+			if used < 0.92 || disk > 1.2 {
 				t.Error("that is too uneven")
 			}
 			for _, g := range p.hosted {

@@ -1,33 +1,30 @@
 package placement
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
 
-// spread chooses which nodes hold the replicas of each group, and in which
-// order of preference. Groups and nodes are indices; replicas is at most the
-// number of nodes. The outcome depends on the numbers and the failure domains alone.
+// This file places the replicas of a first map. Groups and nodes are indices. The outcome depends on the numbers and the failure domains alone.
 //
-// A group is in as many zones and machines as possible. Without these, no two nodes differ by
-// more than one replica, nor by more than one group that prefers them.
-// Second preferences are such that the groups of a node that fails
-// even out with those that the others lead already.
-func spread(groups int, nodes []Node, replicas int) [][]int {
-	n := len(nodes)
-	members := chooseMembers(groups, nodes, replicas)
-	led := preferLeaders(members, n)
-	if replicas > 1 {
-		for failed := range n {
-			preferSuccessors(members, failed, led)
-		}
+// A group is in as many zones and machines as possible. Without these, no two nodes differ by more than one replica, nor by more than one
+// group that prefers them.
+
+// orderByPreference sorts the members of each group. Second preferences are such that the groups of a node that fails even out with those
+// that the others lead already.
+func orderByPreference(members [][]int, nodes int) {
+	led := preferLeaders(members, nodes)
+	if len(members[0]) == 1 {
+		return
 	}
-	return members
+	for failed := range nodes {
+		preferSuccessors(members, failed, led)
+	}
 }
 
-// chooseMembers gives each group the nodes with the fewest replicas. Among these it
-// prefers nodes that seldom met: then a node shares groups with many others, and
-// many take over when it fails.
+// chooseMembers gives each group the nodes with the fewest replicas. It takes the copyset of an earlier group if that is as good.
+// Otherwise it prefers nodes that share many groups already.
 func chooseMembers(groups int, nodes []Node, replicas int) [][]int {
 	n := len(nodes)
 	t := newTally(n)
@@ -45,15 +42,43 @@ func chooseMembers(groups int, nodes []Node, replicas int) [][]int {
 				options = t.inIdlest(zoneOf, nodes, options)
 				options = t.inIdlest(machineOf, nodes, options)
 			}
-			node := t.best(options, members[g])
+			node := t.closest(options, members[g])
 			members[g] = append(members[g], node)
 			free = slices.DeleteFunc(free, func(f int) bool { return f == node })
 		}
+		members[g] = t.reuse(nodes, members[:g], members[g])
 		for _, node := range members[g] {
 			t.add(node, members[g])
 		}
 	}
 	return members
+}
+
+// reuse returns the first earlier copyset that is as good as the chosen one, or else that.
+func (t tally) reuse(nodes []Node, earlier [][]int, chosen []int) []int {
+	most, near := t.rate(nodes, chosen)
+	for _, set := range earlier {
+		if t.count[set[0]] > most[len(most)-1] { // saves the rest
+			continue
+		}
+		counts, closeness := t.rate(nodes, set)
+		if closeness <= near && slices.Equal(counts, most) {
+			return slices.Clone(set)
+		}
+	}
+	return chosen
+}
+
+// rate returns the counts of some nodes in rising order, and the sum of their closeness.
+func (t tally) rate(nodes []Node, set []int) (counts []int, near int) {
+	for i, node := range set {
+		counts = append(counts, t.count[node])
+		for _, other := range set[:i] {
+			near += closeness(&nodes[node], &nodes[other])
+		}
+	}
+	slices.Sort(counts)
+	return counts, near
 }
 
 // farthestFrom returns the free nodes that are least close to the members.
@@ -146,6 +171,13 @@ func (t tally) best(options, others []int) int {
 		}
 	}
 	return best
+}
+
+// closest is best, but prefers the option most often beside the others.
+func (t tally) closest(options, others []int) int {
+	return slices.MinFunc(options, func(a, b int) int {
+		return cmp.Or(t.count[a]-t.count[b], t.meetings(b, others)-t.meetings(a, others))
+	})
 }
 
 func (t tally) meetings(node int, others []int) int {

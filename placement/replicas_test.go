@@ -57,8 +57,9 @@ func checkSpread(t *testing.T, m placement.Map) {
 		if len(m.Nodes) == 1 {
 			return
 		}
-		others := len(m.Nodes) - 1
-		bound := (len(m.Groups)+others-1)/others + 1
+		_, usual := extremes(m, leaders(m, ""), "")
+		peers := max(len(m.Groups[0].Replicas)-1, 1)
+		bound := usual + (usual+peers-1)/peers
 		if _, most := extremes(m, leaders(m, missing.ID), missing.ID); most > bound {
 			t.Fatalf("%d groups, %s missing: a node leads %d groups, want at most %d", len(m.Groups), missing.ID, most, bound)
 		}

@@ -13,6 +13,8 @@ const (
 	// A move must gain one part in moveGain of the limit, and splits one in splitGain.
 	moveGain  = 100
 	splitGain = 20
+	// nearlyAsHigh: a move may give away one part in so many of the limit for less overlap.
+	nearlyAsHigh = 8
 	// groupsPerNode bounds the splits for room: each group costs heartbeats, and makes batches smaller.
 	groupsPerNode = 4
 	// fullMargin: a full group may exceed its limit by one in so many bytes.
@@ -42,7 +44,7 @@ func newSpace(m Map, r Report) *space {
 			}
 		}
 	}
-	s.highest = s.layout.limit()
+	s.highest = m.highestLimit(s.layout)
 	s.needed = min(s.needed, m.underCeiling(s.highest, s.largest))
 	return s
 }
@@ -167,7 +169,7 @@ const forRoom = "smaller groups use the nodes' memory better"
 
 // needsSplit reports whether a split may begin now, and smaller groups would allow a higher limit.
 func (p *round) needsSplit() bool {
-	return !p.onlyMoves && !p.waiting && p.atRest() && p.maySplitUnasked() && p.tooCoarse() && !p.nextSplitIsSmall()
+	return !p.onlyMoves && len(p.Groups) < MaxGroups && !p.waiting && p.atRest() && p.maySplitUnasked() && p.tooCoarse() && !p.nextSplitIsSmall()
 }
 
 // nextSplitIsSmall reports whether the group to split next is smaller than all would be after the last split for room. Then the groups that
@@ -197,9 +199,11 @@ func (p *round) tooCoarseAfterMoves() bool {
 
 // unburden returns a move from a node to one that then still allows a higher limit, or nil. The lower limit of the two nodes rises with each
 // move, so the moves end.
-func (p *round) unburden(from int, limit int64) (best *move) {
-	home, least := &p.hosts[from], limit+limit/moveGain
-	highest := least
+func (p *round) unburden(from int, limit int64) *move {
+	home := &p.hosts[from]
+	least := worthAMove(limit)
+	var options []reliefOption
+	var highest int64
 	for i := range p.hosted {
 		g := &p.hosted[i]
 		place := slices.Index(g.nodes, from)
@@ -209,18 +213,41 @@ func (p *round) unburden(from int, limit int64) (best *move) {
 		share := p.space.shares[g.ID]
 		for to := range p.hosts {
 			target, after := &p.hosts[to], p.space.limitOn(to, p.space.held[to]+share)
-			if after > least && slices.Contains(g.nodes, to) { // waking needs no copy
+			if after <= least || target.takes || !p.mayRelieve(g, place, to) {
+				continue
+			}
+			if slices.Contains(g.nodes, to) { // waking needs no copy
 				after += after / splitGain
 			}
-			spreadsLeaders := (place == 0) == (home.leads > target.leads+1)
-			better := after > highest || after == highest && best != nil && spreadsLeaders
-			if better && !target.takes && p.mayRelieve(g, place, to) {
-				best, highest = p.relieving(g, place, to, "has less room than "+target.ID), after
+			option := reliefOption{replica: held{g, place}, to: to, limit: after, overlap: p.overlap.Move(g.nodes, place, to).Cost}
+			if (place == 0) != (home.leads > target.leads+1) {
+				option.unevenLeaders = 1
 			}
+			options = append(options, option)
+			highest = max(highest, after)
 		}
 	}
-	return best
+	options = slices.DeleteFunc(options, func(o reliefOption) bool { return o.limit < highest-highest/nearlyAsHigh })
+	if len(options) == 0 {
+		return nil
+	}
+	best := slices.MinFunc(options, func(a, b reliefOption) int {
+		return cmp.Or(a.overlap-b.overlap, cmp.Compare(b.limit, a.limit), a.unevenLeaders-b.unevenLeaders)
+	})
+	return p.relieving(best.replica.hostedGroup, best.replica.place, best.to, "has less room than "+p.hosts[best.to].ID)
 }
+
+// reliefOption is a move that unburden may choose.
+type reliefOption struct {
+	replica       held
+	to            int
+	limit         int64 // that the node allows afterwards
+	overlap       int   // see copyset.Effect.Cost
+	unevenLeaders int   // 0 or 1
+}
+
+// worthAMove returns the limit that a node must exceed with a replica from a node that allows this one.
+func worthAMove(limit int64) int64 { return limit + limit/moveGain }
 
 // atRest reports whether all members are up, and no group changes or still has the records of its other half. Otherwise a move may only have
 // to wait, which is no reason for a split: groups never merge.

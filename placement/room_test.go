@@ -243,6 +243,7 @@ func TestRolesNeverEvict(t *testing.T) {
 		}
 		replicas := rapid.SampledFrom([]int{3, 5}).Draw(t, "replicas")
 		w.Map = sure(t)(New("c", nodes, rapid.IntRange(1, 6).Draw(t, "groups"), replicas, Settings{Automatic: true, MemoryCopies: replicas/2 + 1}))
+		w.FeatureLevel = rapid.SampledFrom([]uint64{w.FeatureLevel, op.NewestFeatures}).Draw(t, "level")
 		w.Report = filled(w.Map, rapid.Int64Range(20, 100).Draw(t, "percent"))
 		w.Silent, w.Absent, w.Standalone = map[string]bool{}, map[string]bool{}, rapid.Bool().Draw(t, "standalone")
 		for range 4 {

@@ -3,6 +3,8 @@ package placement
 import (
 	"cmp"
 	"slices"
+
+	"github.com/ringraft/ringraft/placement/internal/copyset"
 )
 
 // round plans one set of proposals. It counts as if the changes in progress were done. Nodes and groups are indices here.
@@ -18,12 +20,13 @@ type round struct {
 	waiting bool // a group needs a change that cannot begin now
 	found   []Proposal
 
-	peers      map[coldPeer]float64 // the bulk of the groups that have each pair
-	usual      float64              // the size of an average host
-	fewestWarm int                  // see Map.fewestWarmCopies
-	measured   bool                 // the report has the sizes of all groups
+	overlap     *copyset.Overlap
+	highestLoad float64 // of a host, before the moves of this round
+	fewestWarm  int     // see Map.fewestWarmCopies
+	measured    bool    // the report has the sizes of all groups
 
-	obstacles []string // see Planner.WaitingSplits
+	obstacles   []string // see Planner.WaitingSplits
+	assumesRoom bool     // see Planner.WaitingCopysets
 }
 
 // host is a node.
@@ -34,6 +37,7 @@ type host struct {
 	size           float64 // its memory; if that is not known, what the others have on average
 	bytes          int64   // of its warm replicas
 	weight         float64 // of its warm replicas, see hostedGroup
+	shares         int64   // of its warm replicas and readers, while limits are automatic
 	disk           float64 // the bulk of all its replicas
 	warm           int     // replicas and readers
 	leads          int     // groups that prefer it as leader
@@ -70,13 +74,14 @@ type move struct {
 	keep  bool // the old replica only loses its vote
 	cold  bool // the new one
 	// wakes says that the node has a cold replica, which becomes warm. Nothing moves, and a later plan cools the one at from.
-	wakes bool
-	drops bool // the replica at from gets no successor
+	wakes   bool
+	gathers bool // see Change.Gathers
+	drops   bool // the replica at from gets no successor
 }
 
 func newRound(m Map, r Report) *round {
 	p := &round{Map: m, Report: r, votes: m.voting(), space: newSpace(m, r), hosts: make([]host, len(m.Nodes)), hosted: make([]hostedGroup, len(m.Groups)), room: max(1, len(m.Groups)/4)}
-	p.peers = map[coldPeer]float64{}
+	p.overlap = copyset.NewOverlap(len(m.Nodes))
 	usual := usualMemory(m, r)
 	for i, n := range m.Nodes {
 		p.hosts[i] = host{Node: n, fit: r.takesReplicas(n) && p.votes(n), memory: r.Memory[n.ID], size: cmp.Or(float64(r.Memory[n.ID]), usual)}
@@ -89,7 +94,10 @@ func newRound(m Map, r Report) *round {
 	for i, g := range m.Groups {
 		p.add(&p.hosted[i], g)
 	}
-	p.usual, p.fewestWarm = usual, m.fewestWarmCopies()
+	for i := range p.hosts {
+		p.highestLoad = max(p.highestLoad, p.hosts[i].load())
+	}
+	p.fewestWarm = m.fewestWarmCopies()
 	p.noteUnsettledSplits()
 	p.noteUnsettledRoles()
 	return p
@@ -125,6 +133,7 @@ func (p *round) add(g *hostedGroup, placed Group) {
 	for _, r := range g.Readers {
 		n, _ := p.Nodes.find(r.Node)
 		p.hosts[n].bytes += g.bytes
+		p.hosts[n].shares += p.shareOf(g)
 		p.hosts[n].warm++
 	}
 	if sound := p.sound(placed); 2*len(sound) > len(g.Replicas) {
@@ -169,17 +178,16 @@ func (p *round) isSound(group uint64, r Replica) bool {
 
 // count adds the replicas of a group to their nodes, or takes them away.
 func (p *round) count(g *hostedGroup, sign int) {
+	p.overlap.Count(g.nodes, sign)
 	for place, node := range g.nodes {
 		n := &p.hosts[node]
 		n.disk += float64(sign) * g.bulk
 		if g.cold[place] {
-			for _, warm := range g.warmNodes() {
-				p.peers[coldPeer{warm, node}] += float64(sign) * g.bulk
-			}
 			continue
 		}
 		n.bytes += int64(sign) * g.bytes
 		n.weight += float64(sign) * g.weight
+		n.shares += int64(sign) * p.shareOf(g)
 		n.warm += sign
 		if place == 0 {
 			n.leads += sign
@@ -229,7 +237,12 @@ func (p *round) begin(m *move) {
 		p.beginDrop(m)
 		return
 	}
-	c := Change{Add: Replica{Node: p.hosts[m.to].ID}, Keep: m.keep, Cold: m.cold, Why: m.why}
+	p.propose(m)
+}
+
+// propose is begin for a move that gives its group a new replica, and need not wait.
+func (p *round) propose(m *move) {
+	c := Change{Add: Replica{Node: p.hosts[m.to].ID}, Keep: m.keep, Cold: m.cold, Gathers: m.gathers, Why: m.why}
 	if m.from >= 0 {
 		c.Drop = &m.group.Replicas[m.from]
 	}

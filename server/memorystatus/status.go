@@ -58,6 +58,7 @@ func New(m placement.Map, answers []clusterop.NodeStatus) Status {
 	report := health.NewReport(answers)
 	s.Notes = append(s.Notes, placement.NewPlanner(m, report).WaitingSplits()...)
 	s.Notes = append(s.Notes, placement.NewPlanner(m, report).WaitingWakes()...)
+	s.Notes = append(s.Notes, placement.NewPlanner(m, report).WaitingCopysets()...)
 	if placement.NewPlanner(m, report).LacksRoom() {
 		s.Notes = append(s.Notes, "no node has room for the missing replicas: add a node, delete keys, or set a lower max-bytes")
 	}

@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -36,6 +37,22 @@ func TestPlanNamesTheResourceThatBinds(t *testing.T) {
 		"--memory-copies 1": "each crash is an outage", "--memory-copies 0": "--memory-copies", "--memory-copies 4": "--memory-copies", "--replicas 5 --memory-copies 2": "at least 3",
 	} {
 		clitest.Invocation{}.Run(t, append([]string{"cluster", "plan"}, strings.Fields(args)...)...).Check(t, console.ExitUsage, "", field)
+	}
+}
+
+func TestPlanTellsWhatFailuresCost(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]*failureOutlook{
+		"--data 100GB --ram 32GiB":              {CopySeconds: 198, Pairs: 66, FatalPairs: 12},
+		"--data 100GB --ram 32GiB --replicas 5": {CopySeconds: 99, Pairs: 190},
+		"--data 100GB --ram 32GiB --replicas 1": nil,
+		"--data 1GB":                            nil,
+	} {
+		var doc planDocument
+		clitest.Invocation{}.Run(t, append([]string{"cluster", "plan", "-o", "json"}, strings.Fields(args)...)...).Parse(t, &doc)
+		if !reflect.DeepEqual(doc.Failures, want) {
+			t.Errorf("%s: got %v, want %v", args, doc.Failures, want)
+		}
 	}
 }
 
