@@ -201,7 +201,7 @@ func httpStream(b *batch) error {
 
 // loadsWorkflow has a key for each item. Only the Go client can load them.
 var loadsWorkflow = workflow{name: "loads", steps: []step{
-	{name: "fail", covers: "renew-loads", viaGo: forEach(goFailToLoad)},
+	{name: "fail", covers: "renew-loads share-loads", viaGo: forEach(goFailToLoad)},
 	{name: "load", covers: "claim-loads claim-lasting", stores: true, viaGo: forEach(goLoad)},
 	{name: "await", covers: "await-loads watch-loads", viaGo: forEach(goAwaitLoad)},
 	{name: "near", covers: "follow-keys", viaGo: goNear},
