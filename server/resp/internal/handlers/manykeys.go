@@ -44,11 +44,17 @@ func bytesOf(keys [][]byte) (n int) {
 	return n
 }
 
+// takeLong reports whether a command with these keys gets the time of a long one.
+func takeLong(keys [][]byte) bool {
+	return len(keys) > pipeline.LongElements || wire.IsLong(bytesOf(keys))
+}
+
 // deleteInSteps asks each group by itself. So it needs little memory, however many keys there are.
 func (c *Client) deleteInSteps(q command.Request, r *wire.Reply) error {
 	var deleted int64
+	long := takeLong(q.Args)
 	for keys := range slices.Chunk(q.Args, op.MaxTxnKeys) { // each part has its own time and memory
-		ctx, cancel := c.session.Time.For(len(q.Args) > pipeline.LongElements)
+		ctx, cancel := c.session.Time.For(long)
 		n, err := c.deleteAll(ctx, keys, c.session.Options)
 		cancel()
 		if err != nil {
