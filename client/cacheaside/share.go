@@ -25,7 +25,7 @@ func (f *flight) shareOutcomes(calls []*call, outcomes []Outcome, isChosen func(
 		}
 		items = append(items, &item{key: c.key, token: c.token, entry: Entry{Bytes: data}})
 	}
-	f.share(items)
+	f.sendResults(items)
 }
 
 // shareFailure lets watchers tell a failure from a missing row. They then join no batch that may fail again.
@@ -34,7 +34,7 @@ func (f *flight) shareFailure(leased []*call) {
 	for _, it := range items {
 		it.entry.Bytes = []byte{sharedFailure}
 	}
-	f.share(items)
+	f.sendResults(items)
 	for i, c := range leased {
 		if IsOutage(items[i].err) {
 			f.doubt(c)
@@ -42,7 +42,7 @@ func (f *flight) shareFailure(leased []*call) {
 	}
 }
 
-func (f *flight) share(items []*item) {
+func (f *flight) sendResults(items []*item) {
 	if len(items) > 0 && f.loads.sender.cluster.facts().LastingLoads {
 		f.loads.sender.share(f.ctx, sharing, items)
 	}
