@@ -13,18 +13,35 @@ import (
 // A step is a chain of moves that begin together: each node but the last passes a replica on. Mostly the chain is a circle, so no load
 // changes. Each step lowers the cost of the overlap, and leaves no reason for another kind of move. So the moves end.
 
+// gathering is the part of a round that plans these steps.
+type gathering struct {
+	*round
+	highestLoad float64 // of a host, before any step
+	assumesRoom bool    // see Planner.WaitingCopysets
+}
+
+func newGathering(p *round) *gathering {
+	g := &gathering{round: p}
+	for i := range p.hosts {
+		g.highestLoad = max(g.highestLoad, p.hosts[i].load())
+	}
+	return g
+}
+
+func (p *round) gather() { newGathering(p).beginSteps() }
+
 type gatherStep struct {
 	moves  []move
 	effect copyset.Effect
 }
 
-// toleratedPairs returns up to how many pairs a step must end one. Beyond that, a step towards the end of a pair is worth its bytes, too.
-// That is about twice the pairs of separate copysets. Small clusters get fewer, since they reach those in a few moves.
-func (p *round) toleratedPairs() int { return max(p.Nodes.numData()-6, 0) * (p.wanted - 1) }
+// toleratedPairs returns about twice the pairs of separate copysets, or fewer for a small cluster. Up to that number, a step must remove a
+// pair. Above it, any step that lowers the cost is worth its bytes.
+func (p *gathering) toleratedPairs() int { return max(p.Nodes.numData()-6, 0) * (p.wanted - 1) }
 
-// gather begins the best steps.
-func (p *round) gather() {
-	if !compat.At(p.FeatureLevel).Copysets || !p.isCalm() {
+// beginSteps takes the best steps first.
+func (p *gathering) beginSteps() {
+	if !compat.At(p.FeatureLevel).Copysets || !p.onlyGathers() {
 		return
 	}
 	for _, step := range p.gatherSteps() {
@@ -34,28 +51,12 @@ func (p *round) gather() {
 	}
 }
 
-// isCalm reports whether all members are up, and no group has other work than to gather.
-func (p *round) isCalm() bool {
-	if p.Restoring != 0 || !p.measured || len(p.Dormant) > 0 {
-		return false
-	}
-	isAway := func(n host) bool { return n.State == Member && !p.takesReplicas(n.Node) }
-	isAtWork := func(g hostedGroup) bool {
-		return g.settles || g.shifts || g.Change != nil && !g.Change.Gathers || len(p.sound(g.Group)) < len(g.nodes)
-	}
-	return !slices.ContainsFunc(p.hosts, isAway) && !slices.ContainsFunc(p.hosted, isAtWork)
-}
-
-func (p *round) anyChanges() bool {
-	return slices.ContainsFunc(p.hosted, func(g hostedGroup) bool { return g.changes })
-}
-
-func (p *round) isWorthwhile(e copyset.Effect) bool {
+func (p *gathering) isWorthwhile(e copyset.Effect) bool {
 	return e.Cost < 0 && (e.Pairs < 0 || p.overlap.Pairs() > p.toleratedPairs())
 }
 
 // effectOf is exact also if the groups of the moves share pairs.
-func (p *round) effectOf(moves []move) (effect copyset.Effect) {
+func (p *gathering) effectOf(moves []move) (effect copyset.Effect) {
 	for _, m := range moves {
 		nodes := m.group.nodes
 		effect = effect.Plus(p.overlap.Move(nodes, m.from, m.to))
@@ -66,26 +67,26 @@ func (p *round) effectOf(moves []move) (effect copyset.Effect) {
 }
 
 // mayBegin reports whether the groups and nodes of a step have no other work.
-func (p *round) mayBegin(moves []move) bool {
+func (p *gathering) mayBegin(moves []move) bool {
 	if len(moves) > p.room && p.anyChanges() {
 		return false
 	}
 	return !slices.ContainsFunc(moves, func(m move) bool { return !p.isFree(m.group, m.home()) || p.hosts[m.to].takes })
 }
 
-func (p *round) isFree(g *hostedGroup, home int) bool {
+func (p *gathering) isFree(g *hostedGroup, home int) bool {
 	return !g.changes && !p.busy(g) && !p.hosts[home].takes
 }
 
 // hasRoomFor reports whether a node can hold a replica beside all that it has. Nothing is then evicted even if another move of the step fails.
-func (p *round) hasRoomFor(r held, node int) bool {
+func (p *gathering) hasRoomFor(r held, node int) bool {
 	if r.cold[r.place] || p.assumesRoom {
 		return true
 	}
 	return p.fits(r.hostedGroup, node) && (p.space == nil || p.space.holdsTwice(node, r.ID))
 }
 
-func (p *round) beginStep(moves []move) {
+func (p *gathering) beginStep(moves []move) {
 	for _, m := range moves {
 		m.why = "is outside the best copyset"
 		p.propose(&m)
@@ -94,13 +95,13 @@ func (p *round) beginStep(moves []move) {
 
 // WaitingCopysets says for people why the groups stay scattered, or returns nothing.
 func (pl Planner) WaitingCopysets() []string {
-	p := pl.plan()
+	p := newGathering(pl.plan())
 	pairs := p.overlap.Pairs()
 	if p.anyChanges() || p.waiting || p.Settings.Unbalanced != 0 || pairs <= p.toleratedPairs() {
 		return nil
 	}
 	p.assumesRoom = true
-	p.gather()
+	p.beginSteps()
 	if len(p.found) == 0 {
 		return nil
 	}

@@ -175,7 +175,7 @@ func carryOut(t *testing.T, m Map, r Report, check func(Map)) Map {
 	return m
 }
 
-func TestGatheringWaitsForRoomAndCalm(t *testing.T) {
+func TestGatheringWaitsForRoomAndAllNodes(t *testing.T) {
 	t.Parallel()
 	m := sure(t)(shape{nodes: 12, groups: 36, replicas: 3}.scattered(t).WithFeatures(op.NewestFeatures))
 	silent := filled(m, 50)

@@ -26,7 +26,7 @@ type movable struct {
 
 // chainSearch has the present chain counted as done in the round's overlap and in the nodes of its groups.
 type chainSearch struct {
-	*round
+	*gathering
 	at    [][]movable // by node
 	most  int         // moves
 	steps []gatherStep
@@ -36,8 +36,8 @@ type chainSearch struct {
 }
 
 // gatherSteps returns the worthwhile steps, the best first.
-func (p *round) gatherSteps() []gatherStep {
-	s := &chainSearch{round: p, at: make([][]movable, len(p.hosts)), most: min(max(len(p.hosted)/4, 2), longestChain)}
+func (p *gathering) gatherSteps() []gatherStep {
+	s := &chainSearch{gathering: p, at: make([][]movable, len(p.hosts)), most: min(max(len(p.hosted)/4, 2), longestChain)}
 	peers := p.overlap.Peers()
 	var starts []gatherStep
 	for i := range p.hosted {
@@ -77,7 +77,7 @@ func (s *chainSearch) follow(m move, before copyset.Effect) {
 	s.overlap.Shift(m.group.nodes, m.from, m.to)
 	s.moves = append(s.moves, m)
 	s.homes = append(s.homes, home)
-	if s.isWorthwhile(effect) && s.endsBearably() {
+	if s.isWorthwhile(effect) && s.endsKeepLoad() {
 		s.steps = append(s.steps, gatherStep{slices.Clone(s.moves), effect})
 	}
 	if m.to != s.homes[0] && len(s.moves) < s.most {
@@ -90,13 +90,13 @@ func (s *chainSearch) follow(m move, before copyset.Effect) {
 	s.overlap.Shift(m.group.nodes, m.from, home)
 }
 
-// endsBearably reports whether the nodes at the ends of the chain can bear it. nextMoves has checked the others.
-func (s *chainSearch) endsBearably() bool {
+// endsKeepLoad reports whether the nodes at the ends of the chain pass keepsLoad. nextMoves has checked the others.
+func (s *chainSearch) endsKeepLoad() bool {
 	last := s.moves[len(s.moves)-1]
 	if last.to == s.homes[0] {
-		return s.bears(last, s.moves[0].group)
+		return s.keepsLoad(last, s.moves[0].group)
 	}
-	return s.bears(last, nil)
+	return s.keepsLoad(last, nil)
 }
 
 // nextMoves returns the best move that closes the chain, and the best one to a further node.
@@ -106,13 +106,13 @@ func (s *chainSearch) nextMoves() []move {
 	lowest := [2]int{math.MaxInt, math.MaxInt}
 	for _, r := range s.at[last.to] {
 		isTaken := slices.ContainsFunc(s.moves, func(m move) bool { return m.group.source == r.source })
-		if isTaken || r.cold[r.place] != last.cold || !s.bears(last, r.hostedGroup) {
+		if isTaken || r.cold[r.place] != last.cold || !s.keepsLoad(last, r.hostedGroup) {
 			continue
 		}
 		for _, to := range r.targets {
 			m := r.moveTo(to)
 			closes := to == s.homes[0]
-			if closes && !s.bears(m, s.moves[0].group) || !closes && slices.Contains(s.homes, to) {
+			if closes && !s.keepsLoad(m, s.moves[0].group) || !closes && slices.Contains(s.homes, to) {
 				continue
 			}
 			kind := 1
@@ -130,7 +130,7 @@ func (s *chainSearch) nextMoves() []move {
 }
 
 // gatherTargets returns the nodes that share groups with the rest of a replica's group, and can take it now.
-func (p *round) gatherTargets(r held, peers [][]int) (nodes []int) {
+func (p *gathering) gatherTargets(r held, peers [][]int) (nodes []int) {
 	if !p.isFree(r.hostedGroup, r.nodes[r.place]) {
 		return nil
 	}
@@ -146,7 +146,7 @@ func (p *round) gatherTargets(r held, peers [][]int) (nodes []int) {
 }
 
 // mayGatherOn reports whether a node is of the right kind and place for a replica.
-func (p *round) mayGatherOn(r held, node int) bool {
+func (p *gathering) mayGatherOn(r held, node int) bool {
 	home := &p.hosts[r.nodes[r.place]]
 	n := &p.hosts[node]
 	if !n.fit || n.Witness != home.Witness || slices.Contains(r.nodes, node) {

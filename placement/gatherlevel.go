@@ -4,8 +4,8 @@ import "slices"
 
 // A step of gather.go must leave memory and disks level. Otherwise the planner would undo it.
 
-// bears reports whether a move lowers no limit and makes no node the fullest, if its node passes on its replica of a group, or nil.
-func (p *round) bears(m move, passed *hostedGroup) bool {
+// keepsLoad reports whether a move lowers no limit and makes no node the fullest, if its node passes on its replica of a group, or nil.
+func (p *gathering) keepsLoad(m move, passed *hostedGroup) bool {
 	if m.cold {
 		return true
 	}
@@ -22,15 +22,8 @@ func (p *round) bears(m move, passed *hostedGroup) bool {
 	return weight <= 0 || (n.weight+weight)/n.size <= p.highestLoad
 }
 
-func (p *round) shareOf(g *hostedGroup) int64 {
-	if p.space == nil {
-		return 0
-	}
-	return p.space.shares[g.ID]
-}
-
 // staysLevel reports whether no replica would move for its load after a step.
-func (p *round) staysLevel(moves []move) bool {
+func (p *gathering) staysLevel(moves []move) bool {
 	changed := []int{moves[0].home()}
 	for _, m := range moves {
 		changed = append(changed, m.to)
@@ -58,14 +51,14 @@ func (p *round) staysLevel(moves []move) bool {
 }
 
 // shift counts the replica at a place on another node.
-func (p *round) shift(g *hostedGroup, place, node int) {
+func (p *gathering) shift(g *hostedGroup, place, node int) {
 	p.count(g, -1)
 	g.nodes[place] = node
 	p.count(g, 1)
 }
 
 // wouldMove reports whether the loads are a reason to move a replica to a node, now or when that is free.
-func (p *round) wouldMove(r held, to int) bool {
+func (p *gathering) wouldMove(r held, to int) bool {
 	g := r.hostedGroup
 	from := g.nodes[r.place]
 	home := &p.hosts[from]

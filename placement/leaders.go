@@ -51,7 +51,7 @@ func (p *round) wantedLeaders() (leaders int) {
 
 // splitForLeaders is for a cluster that has enough groups, but a copyset with fewer groups than nodes.
 func (p *round) splitForLeaders() {
-	if p.wantedLeaders() == 0 || !p.maySplitUnasked() || !p.isCalm() || p.anyChanges() || len(p.Groups) >= p.mostGroups(p.Nodes.numData()) {
+	if p.wantedLeaders() == 0 || !p.maySplitUnasked() || !p.onlyGathers() || p.anyChanges() || len(p.Groups) >= p.mostGroups(p.Nodes.numData()) {
 		return
 	}
 	leaders := make(map[uint64]string, len(p.Groups))

@@ -20,13 +20,11 @@ type round struct {
 	waiting bool // a group needs a change that cannot begin now
 	found   []Proposal
 
-	overlap     *copyset.Overlap
-	highestLoad float64 // of a host, before the moves of this round
-	fewestWarm  int     // see Map.fewestWarmCopies
-	measured    bool    // the report has the sizes of all groups
+	overlap    *copyset.Overlap
+	fewestWarm int  // see Map.fewestWarmCopies
+	measured   bool // the report has the sizes of all groups
 
-	obstacles   []string // see Planner.WaitingSplits
-	assumesRoom bool     // see Planner.WaitingCopysets
+	obstacles []string // see Planner.WaitingSplits
 }
 
 // host is a node.
@@ -93,9 +91,6 @@ func newRound(m Map, r Report) *round {
 	p.wanted = min(m.WantedCopies(), fit-(fit+1)%2)
 	for i, g := range m.Groups {
 		p.add(&p.hosted[i], g)
-	}
-	for i := range p.hosts {
-		p.highestLoad = max(p.highestLoad, p.hosts[i].load())
 	}
 	p.fewestWarm = m.fewestWarmCopies()
 	p.noteUnsettledSplits()
@@ -174,6 +169,30 @@ func (p *round) sound(g Group) (places []int) {
 
 func (p *round) isSound(group uint64, r Replica) bool {
 	return !p.Silent[r.Node] && !p.Nodes.gone(r) && !p.Broken[Site{group, r.Node}]
+}
+
+// shareOf returns 0 unless limits are automatic.
+func (p *round) shareOf(g *hostedGroup) int64 {
+	if p.space == nil {
+		return 0
+	}
+	return p.space.shares[g.ID]
+}
+
+// onlyGathers reports whether all members are up, and no group has other work than to gather.
+func (p *round) onlyGathers() bool {
+	if p.Restoring != 0 || !p.measured || len(p.Dormant) > 0 {
+		return false
+	}
+	isAway := func(n host) bool { return n.State == Member && !p.takesReplicas(n.Node) }
+	isAtWork := func(g hostedGroup) bool {
+		return g.settles || g.shifts || g.Change != nil && !g.Change.Gathers || len(p.sound(g.Group)) < len(g.nodes)
+	}
+	return !slices.ContainsFunc(p.hosts, isAway) && !slices.ContainsFunc(p.hosted, isAtWork)
+}
+
+func (p *round) anyChanges() bool {
+	return slices.ContainsFunc(p.hosted, func(g hostedGroup) bool { return g.changes })
 }
 
 // count adds the replicas of a group to their nodes, or takes them away.

@@ -66,7 +66,7 @@ func (o *Overlap) Peers() [][]int {
 // Effect is what a move does to the overlap. Negative is better.
 type Effect struct {
 	Pairs int
-	// Cost is the change of a sum over all pairs. A pair costs less for each further group, so a step towards its end already gains.
+	// Cost is the change of a sum over all pairs. A pair costs less for each further group, so taking a group from a rare pair gains most.
 	Cost int
 }
 
