@@ -50,7 +50,10 @@ func (f *flight) sendResults(items []*item) {
 
 // sharedResult decodes what the holder of the lease with token has shared.
 func sharedResult(token uint64, data []byte) result {
-	if len(data) == 0 || data[0] >= sharedFailure {
+	if len(data) == 0 { // it has stored and shared nothing
+		return result{isRetry: true, sharedBy: token, waited: NoPatience}
+	}
+	if data[0] >= sharedFailure {
 		return result{isRetry: true, isSourceError: true, sharedBy: token, waited: NoPatience}
 	}
 	entry := Entry{Bytes: data[1:], Found: data[0] == sharedValue}

@@ -128,7 +128,8 @@ func (w *watched) resultOf(answer *op.Item, proof uint64) result {
 func (w *watched) note(it *item, proof uint64) (waited Patience, ends bool) {
 	lease := it.answer.Version
 	if lease == 0 || w.seen.lease != 0 && lease != w.seen.lease {
-		if w.seen.lease == 0 || w.isDoubtful {
+		// From level 61 on, a load that stores nothing says so. Then this one has stored a value, which is deleted already.
+		if w.seen.lease == 0 || w.isDoubtful || w.flight.loads.sender.cluster.facts().LastingLoads {
 			return lostLoad, true
 		}
 		return NoPatience, true

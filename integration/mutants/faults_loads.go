@@ -48,6 +48,11 @@ var loadFaults = []fault{
 		nets:  []net{{"TestSimProcessesShareOneLoadOfARowThatKeepsChanging"}},
 	},
 	{
+		name: "unstored", what: "A load that stores nothing does not tell its watchers.",
+		edits: []edit{{`if sharedResultOf(g, key).Token != token {`, `if false {`}},
+		nets:  []net{{"TestSimNobodyWaitsForMoreThanTwoLoadsThatStoreNothing"}},
+	},
+	{
 		name: "oldshared", what: "A caller takes the shared result of a load that was outdated when it came.",
 		edits: []edit{{`m.since = lowestToken(m.since, c.seen.lease+1)`, `m.since = lowestToken(m.since, c.seen.lease)`}},
 		nets:  []net{{cacheModel}},

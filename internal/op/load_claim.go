@@ -137,8 +137,11 @@ func (o RenewLoads) Apply(s State) Result {
 			continue
 		}
 		s.Remove(s.SlotHash().LeaseKey(key))
-		if lease.outdated {
+		switch {
+		case lease.outdated:
 			markContested(s.(Group), key)
+		case lease.lasting:
+			markUnstored(s.(Group), key, lease.token)
 		}
 	}
 	return Result{Items: items}

@@ -11,8 +11,12 @@ import (
 // It is empty after an outdated load that has shared nothing.
 // No write or delete of the key changes it, so a client must prove that the load is not too old for its callers.
 
-// sharedResultTime is how long a shared result stays, in ms.
-const sharedResultTime = 2000
+const (
+	// sharedResultTime is how long a shared result stays, in ms.
+	sharedResultTime = 2000
+	// unstoredTime is that of markUnstored. It is short, since each load of a missing row leaves such a record.
+	unstoredTime = 500
+)
 
 // ShareLoads keeps the results of loads of one group for [WatchLoads]. It leaves out a result whose lease has ended, or for which the
 // group has no room to spare. Result: Number counts those that it has kept.
@@ -77,15 +81,27 @@ func (r LoadResult) keep(g Group) bool {
 	if !lease.lasting || lease.token != r.Token {
 		return false
 	}
-	return storeSharedResult(g, r.Key, bytes.Join([][]byte{Words(r.Token, uint64(len(r.Key))), r.Key, r.Data}, nil))
+	return storeSharedResult(g, r.Key, r.encode(), sharedResultTime)
 }
 
-func storeSharedResult(g Group, key, value []byte) (stored bool) {
+func (r LoadResult) encode() []byte {
+	return bytes.Join([][]byte{Words(r.Token, uint64(len(r.Key))), r.Key, r.Data}, nil)
+}
+
+// markUnstored gives a load that has neither stored nor shared anything a result without data. So watchers can tell it from a load whose
+// value was deleted at once.
+func markUnstored(g Group, key []byte, token uint64) {
+	if sharedResultOf(g, key).Token != token {
+		storeSharedResult(g, key, LoadResult{Key: key, Token: token}.encode(), unstoredTime)
+	}
+}
+
+func storeSharedResult(g Group, key, value []byte, ttl int64) (stored bool) {
 	name := sharedResultKey(g.SlotHash(), key)
 	if !g.HasSpareRation(g.Cost(len(name), len(value))) {
 		return false
 	}
-	_, _, err := g.Store(name, Record{Value: value, Deadline: g.Now() + sharedResultTime, Protected: true, Rationed: true})
+	_, _, err := g.Store(name, Record{Value: value, Deadline: g.Now() + ttl, Protected: true, Rationed: true})
 	return err == nil
 }
 
@@ -95,7 +111,7 @@ func markContested(g Group, key []byte) {
 		g.Amend(sharedResultKey(g.SlotHash(), key), g.Now()+sharedResultTime, true)
 		return
 	}
-	storeSharedResult(g, key, nil)
+	storeSharedResult(g, key, nil, sharedResultTime)
 }
 
 func isContested(v Reader, key []byte) bool {

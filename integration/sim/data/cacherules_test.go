@@ -36,6 +36,7 @@ type loaderMix struct {
 	processes, limit                                int
 
 	mostAtOnce int64         // loads of one key in a process; 0 is any number
+	isAlone    bool          // the load of an existing row, in all processes
 	longest    time.Duration // that a caller waits, without the troubled row
 }
 
@@ -44,7 +45,7 @@ func TestSimLoadsFollowTheirRules(t *testing.T) {
 		"failing rows":                 {fails: true, processes: 4, mostAtOnce: 1, longest: 2 * ruleLoad},
 		"hanging rows":                 {hangs: true, processes: 4, mostAtOnce: 1, longest: 2 * ruleLoad},
 		"deletes":                      {deletes: true, batches: true, outlives: true, processes: 1, mostAtOnce: 1, longest: 2 * ruleLoad},
-		"deletes in processes":         {deletes: true, batches: true, outlives: true, processes: 4, mostAtOnce: 1, longest: 2 * ruleLoad},
+		"deletes in processes":         {deletes: true, batches: true, outlives: true, processes: 4, mostAtOnce: 1, isAlone: true, longest: 2 * ruleLoad},
 		"failing batches":              {fails: true, batches: true, processes: 1, longest: 2 * ruleLoad},
 		"failing batches in processes": {fails: true, batches: true, processes: 4, longest: 2 * ruleLoad},
 		"nested, under a limit":        {nests: true, batches: true, deletes: true, outlives: true, processes: 3, limit: 2, longest: ruleTimeout},
@@ -72,9 +73,10 @@ func TestSimLoadsFollowTheirRulesBeforeAnUpgrade(t *testing.T) {
 
 type rulesModel struct {
 	loaderMix
-	t      *testing.T
-	rows   [ruleRows]rowModel
-	shared atomic.Int64 // misses without a load of their own
+	t       *testing.T
+	rows    [ruleRows]rowModel
+	loading [ruleRows]atomic.Int64 // in all processes
+	shared  atomic.Int64           // misses without a load of their own
 }
 
 // ruleProcess has the even rows in one cache, and the odd ones in another, if its loaders nest.
@@ -205,6 +207,11 @@ func (p *ruleProcess) load(ctx context.Context, keys []string, loadTime time.Dur
 		defer p.running[row].Add(-1)
 		if n := p.running[row].Add(1); p.mostAtOnce > 0 && n > p.mostAtOnce {
 			p.t.Errorf("row %d has %d loads at once", row, n)
+		}
+		defer p.loading[row].Add(-1)
+		everywhere := p.loading[row].Add(1)
+		if p.isAlone && row != 0 && everywhere > 1 {
+			p.t.Errorf("%d processes load row %d at once", everywhere, row)
 		}
 		if row != 0 {
 			versions[key] = p.rows[row].committed.Load()

@@ -24,7 +24,11 @@ import (
 
 func TestSimNobodyWaitsForMoreThanTwoLoadsThatStoreNothing(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		c.Do(clusterop.SetConfig{Name: "max-bytes", Value: "1MiB"}, op.Local)
+		time.Sleep(time.Second)
+		c.Do(op.Set{Key: []byte("filler"), Value: make([]byte, 700<<10), Protect: true}, op.Local)
 		for name, load := range map[string]func(context.Context) (string, error){
+			"full":    func(context.Context) (string, error) { return strings.Repeat("v", 500<<10), nil },
 			"missing": func(context.Context) (string, error) { return "", cache.ErrNotFound },
 			"failing": func(context.Context) (string, error) { return "", errors.New("down") },
 			"huge":    func(context.Context) (string, error) { return strings.Repeat("v", op.MaxValueLimit+1), nil },
