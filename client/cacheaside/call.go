@@ -40,8 +40,6 @@ type call struct {
 type sighting struct {
 	lease uint64 // 0 if there was none
 	proof uint64
-	// isLongAgo says that the call may have lasted long after the request.
-	isLongAgo bool
 }
 
 // result is how a call ends.
@@ -57,6 +55,13 @@ type result struct {
 	isSourceError bool
 	// isPrivate says that Err comes from the context of the caller who gave the source.
 	isPrivate bool
+}
+
+// unlistLocked keeps later callers from joining.
+func (c *call) unlistLocked() {
+	if c.index[c.key] == c {
+		delete(c.index, c.key)
+	}
 }
 
 func (c *call) hasEnded() bool {

@@ -140,7 +140,7 @@ func (g *Guard) do(ctx context.Context, key string, writes bool, grace time.Dura
 	wasSilent, err := g.untilSilent(ctx, c, grace, send)
 	if !IsOutage(err) {
 		c.answers.Add(1)
-	} else if !errors.Is(err, op.ErrLocked) {
+	} else if !errors.Is(err, op.ErrLocked) && context.Cause(ctx) != errNewCaller {
 		g.suspect(c, key, wasSilent)
 	}
 	return err

@@ -20,7 +20,8 @@ type Missing struct {
 	Unleased bool     // call the source without asking the cluster, and store nothing
 	Waited   Patience // for earlier loads
 
-	since uint64 // the leases from this token on are younger than the caller. 0 is unknown
+	counted uint64 // the last lease that Waited includes
+	since   uint64 // the leases from this token on are younger than the caller. 0 is unknown
 }
 
 // LoadConfig says how [Loads] deals with failures.
@@ -102,9 +103,7 @@ func (l *Loads) startLocked(f *flight) {
 // finish ends a call. Later callers of its key start another one.
 func (l *Loads) finish(c *call, r result) {
 	l.mu.Lock()
-	if c.index[c.key] == c {
-		delete(c.index, c.key)
-	}
+	c.unlistLocked()
 	l.mu.Unlock()
 	c.result = r
 	close(c.done)

@@ -8,10 +8,12 @@ package cacheaside
 type Patience int
 
 const (
+	// missedLoad had ended before the caller could wait for it. It counts a little, so that the retries have a bound.
+	missedLoad Patience = 1
 	// lostLoad was outdated, or its process has died. The next one will share its result.
-	lostLoad Patience = 1
+	lostLoad Patience = 8
 	// NoPatience is the cost of a load that has ended without a usable value: the row is missing, the source fails, or the cache is full.
-	NoPatience Patience = 2
+	NoPatience = 2 * lostLoad
 )
 
 // noteWait takes what a caller has learned from a call that has ended. A load does not count twice, nor if the caller has met only its end.
@@ -21,9 +23,10 @@ func (m *Missing) noteWait(c *call, came Arrival) {
 		return
 	}
 	cameBefore := uint64(came) < c.seen.proof
-	isNewLoad := c.seen.lease >= m.since && (cameBefore || c.seen.isLongAgo)
+	isNewLoad := c.seen.lease >= m.since && c.seen.lease != m.counted && cameBefore
 	if isNewLoad || c.result.waited == NoPatience {
 		m.Waited += c.result.waited
+		m.counted = c.seen.lease
 	}
 	if cameBefore {
 		m.since = lowestToken(m.since, c.seen.lease+1)

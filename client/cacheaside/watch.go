@@ -2,10 +2,13 @@ package cacheaside
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/sys/tasks"
 )
 
 const (
@@ -21,6 +24,7 @@ type watched struct {
 	claimed    uint64 // the proof from before the claim
 	known      uint64 // as in op.WatchLoads
 	wanted     uint64 // the lowest token whose shared result serves the callers who came before a sighting
+	isPopular  bool   // callers have joined, so more probably will. It then polls, and abandons no further request
 	isDoubtful bool   // the lease is outdated or short, so it will probably end without a value
 }
 
@@ -43,17 +47,41 @@ func (f *flight) watch(calls []*call, claimed uint64) {
 		if kind == looking {
 			proof = f.loads.newProof()
 		}
-		f.loads.sender.send(ctx, kind, items, false)
-		open = f.update(open, items, proof)
+		answered := f.ask(ctx, kind, open[0], items)
+		if answered {
+			open = f.update(open, items, proof)
+		}
 	}
 }
 
+// ask sends a request. It abandons a long one when a caller has joined, who needs a sighting.
+func (f *flight) ask(ctx context.Context, kind step, first *watched, items []*item) (answered bool) {
+	if kind != watching {
+		f.loads.sender.send(ctx, kind, items, false)
+		return true
+	}
+	request, abandon := context.WithCancelCause(ctx)
+	var checks sync.WaitGroup
+	defer checks.Wait()
+	defer abandon(nil)
+	checks.Go(func() {
+		for request.Err() == nil {
+			tasks.Pause(request, shortWatch)
+			if first.hasNewCaller.Load() {
+				abandon(errNewCaller)
+			}
+		}
+	})
+	f.loads.sender.send(request, kind, items, false)
+	return items[0].err == nil || context.Cause(request) != errNewCaller
+}
+
+var errNewCaller = errors.New("a caller has joined")
+
 func (w *watched) prepare(kind step) *item {
 	if kind == looking {
-		w.hasNewCaller.Store(false)
-	}
-	if kind == watching {
-		w.seen.isLongAgo = true
+		joined := w.hasNewCaller.Swap(false)
+		w.isPopular = w.isPopular || joined
 	}
 	return &item{key: w.key, replaces: w.replaces, token: w.known, since: lowestToken(w.flight.loads.sinceOf(w.call), w.wanted)}
 }
@@ -66,13 +94,23 @@ func (l *Loads) beginWatch(c *call) bool {
 	return c.isWatching
 }
 
-// nextWatch polls a doubtful lease, so that the callers who join soon get a sighting of it.
+// endWatch returns false if a caller has joined meanwhile who could take an earlier result than the last request has asked for.
+func (l *Loads) endWatch(c *call, asked uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if lowestToken(c.since, asked) != asked {
+		return false
+	}
+	c.unlistLocked()
+	return true
+}
+
 func (f *flight) nextWatch(open []*watched, last step) step {
 	hasNewCaller := slices.ContainsFunc(open, func(w *watched) bool { return w.hasNewCaller.Load() })
 	switch {
 	case hasNewCaller && last != looking:
 		return looking
-	case len(open) != 1 || open[0].isDoubtful || f.isNested.Load():
+	case len(open) != 1 || open[0].isPopular || f.isNested.Load():
 		return polling
 	}
 	return watching
@@ -128,11 +166,7 @@ func (w *watched) resultOf(answer *op.Item, proof uint64) result {
 func (w *watched) note(it *item, proof uint64) (waited Patience, ends bool) {
 	lease := it.answer.Version
 	if lease == 0 || w.seen.lease != 0 && lease != w.seen.lease {
-		// From level 61 on, a load that stores nothing says so. Then this one has stored a value, which is deleted already.
-		if w.seen.lease == 0 || w.isDoubtful || w.flight.loads.sender.cluster.facts().LastingLoads {
-			return lostLoad, true
-		}
-		return NoPatience, true
+		return w.costOfEndedLease(), w.flight.loads.endWatch(w.call, it.since)
 	}
 	isShort := it.answer.TTL <= shortLeaseTime.Milliseconds()
 	if proof != 0 {
@@ -144,6 +178,19 @@ func (w *watched) note(it *item, proof uint64) (waited Patience, ends bool) {
 		return NoPatience, true
 	}
 	return 0, w.flight.callers.Load() == 0
+}
+
+// costOfEndedLease is for a load that has left neither a value nor a result.
+func (w *watched) costOfEndedLease() Patience {
+	switch {
+	case w.seen.lease == 0:
+		return missedLoad
+	case w.isDoubtful:
+		return lostLoad
+	case w.flight.loads.sender.cluster.facts().LastingLoads: // a load that stores nothing says so, so its value is deleted already
+		return lostLoad
+	}
+	return NoPatience
 }
 
 func (w *watched) noteSighting(lease *op.Item, proof uint64) {
