@@ -60,7 +60,7 @@ func (c *serverConn) closeAccount() {
 func (c *serverConn) activity() budget.Activity {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return budget.Activity{Serving: c.unanswered > c.waits, Unread: c.writer.Blocked(), Unsent: c.out.Held()}
+	return budget.Activity{Serving: c.unanswered > c.waits, Unread: c.writer.Blocked(), Unsent: c.out.Returnable()}
 }
 
 // claimOf describes the request in a file. Without one, nothing is known before the request has its memory.

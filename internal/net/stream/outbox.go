@@ -63,8 +63,17 @@ type piece struct {
 	memory int // bytes that are charged
 }
 
-// Held returns the bytes of memory that are charged.
-func (o *Outbox) Held() int {
+// Returnable returns how many bytes of memory become free when the peer reads. An empty outbox keeps its small buffers, so no request may
+// wait for those.
+func (o *Outbox) Returnable() int {
+	if o.Size() == 0 {
+		return 0
+	}
+	return o.memory()
+}
+
+// memory returns the bytes that are charged.
+func (o *Outbox) memory() int {
 	if o.takenShared != nil {
 		return o.held + cap(o.open)
 	}
@@ -258,4 +267,4 @@ func (o *Outbox) Close() {
 	o.Drop()
 }
 
-func (o *Outbox) charge() { o.Memory.Set(o.Held()) }
+func (o *Outbox) charge() { o.Memory.Set(o.memory()) }

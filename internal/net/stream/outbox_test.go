@@ -46,6 +46,9 @@ func TestOutboxIsAQueue(t *testing.T) {
 				if waits := len(want) - len(got) + len(taken); box.Size() != waits {
 					t.Fatalf("%d bytes wait or are written, want %d", box.Size(), waits)
 				}
+				if n := int64(box.Returnable()); box.Size() > 0 && n < account.Held() {
+					t.Fatalf("%d of %d charged bytes become free", n, account.Held())
+				}
 				if held := account.Held(); held < int64(box.Size())/budget.Step*budget.Step || held > int64(2*box.Size()+2*pieceSize) {
 					t.Fatalf("%d bytes are charged for %d", held, box.Size())
 				}
@@ -58,6 +61,9 @@ func TestOutboxIsAQueue(t *testing.T) {
 		}
 		if held := account.Held(); held > 2*smallBuffer {
 			t.Fatalf("an empty outbox keeps %d bytes", held)
+		}
+		if n := box.Returnable(); n != 0 {
+			t.Fatalf("an empty outbox promises to return %d bytes", n)
 		}
 	})
 }

@@ -156,7 +156,7 @@ func (q *Replies) Writing() bool {
 func (q *Replies) Activity() (running bool, memory int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.running != 0 && !q.stalled, q.outbox.Held()
+	return q.running != 0 && !q.stalled, q.outbox.Returnable()
 }
 
 // Crowded reports whether AwaitRoom may block or fail.
