@@ -67,6 +67,7 @@ func newFleet(t *testing.T, nodes, groups int, data int64) *fleet {
 		f.Bytes[g] += int64(float64(data) / placement.Slots * (0.8 + 0.4*random.Float64()))
 	}
 	_, f.Map = placement.NewPlanner(f.Map, f.Report).Foresee()
+	f.Map = f.WithLeaders(f.SharedLeaders())
 	return f
 }
 
@@ -82,6 +83,7 @@ func (f *fleet) copyFor(t *testing.T) *fleet {
 func (f *fleet) settle() {
 	for {
 		f.replaceSilent()
+		f.Map = f.WithLeaders(placement.NewPlanner(f.Map, f.Report).Senders())
 		for _, p := range placement.NewPlanner(f.Map, f.Report).Next() {
 			f.begin(p)
 		}
@@ -92,6 +94,7 @@ func (f *fleet) settle() {
 		case len(f.Silent) > 0 && f.now < f.silent+patience:
 			f.now = f.silent + patience
 		default:
+			f.Map = f.WithLeaders(f.SharedLeaders())
 			return
 		}
 	}

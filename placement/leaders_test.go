@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/ringraft/ringraft/internal/op"
 )
 
 // groupsLed returns the fewest and the most groups that prefer one node.
@@ -46,7 +48,7 @@ func TestFirstMapRespectsZones(t *testing.T) {
 	}
 }
 
-func TestEachNodeLeadsAfterGrowth(t *testing.T) {
+func TestEachNodeCanLeadAfterGrowth(t *testing.T) {
 	for _, room := range []int64{0, 1000} {
 		for _, groups := range []int{1, 4} {
 			for _, atOnce := range []int{1, 9} {
@@ -57,10 +59,8 @@ func TestEachNodeLeadsAfterGrowth(t *testing.T) {
 						_, m = NewPlanner(m, Report{ClusterPort: true}).Foresee()
 					}
 				}
-				for _, leader := range m.EvenLeaders() {
-					m, _ = m.WithPreferred(leader.Group, leader.Node)
-				}
-				if fewest, most := groupsLed(m); fewest == 0 || most > fewest+1 {
+				led := m.spreadLeaders()
+				if fewest, most := slices.Min(led), slices.Max(led); fewest == 0 || most > fewest+1 {
 					t.Errorf("%d MiB, %d groups, %d nodes at once: nodes lead %d to %d groups", room, groups, atOnce, fewest, most)
 				}
 			}
@@ -101,4 +101,63 @@ func TestNodeHoldsOneUnsettledSplit(t *testing.T) {
 // withoutSplits drops the splits for nodes that have no replica.
 func withoutSplits(moves []Proposal) []Proposal {
 	return slices.DeleteFunc(moves, func(m Proposal) bool { return m.Change.Child != nil })
+}
+
+// sharingMap returns a first map whose copysets have one leader each.
+func sharingMap(t *testing.T, nodes, groups int) Map {
+	t.Helper()
+	m, err := sizedMap(t, groups, make([]int64, nodes)...).WithFeatures(op.NewestFeatures)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m.WithLeaders(m.SharedLeaders())
+}
+
+func TestEachCopysetGetsOneLeader(t *testing.T) {
+	for nodes := 4; nodes <= 20; nodes++ {
+		for _, groups := range []int{4, nodes, 3 * nodes} {
+			m := sharingMap(t, nodes, groups)
+			largest := 0
+			for _, s := range m.leaderSets() {
+				largest = max(largest, len(s.groups))
+				if slices.ContainsFunc(s.groups, func(g Group) bool { return g.Replicas[0].Node != s.leader }) {
+					t.Errorf("%d nodes, %d groups: a set has several leaders: %v", nodes, groups, s.groups)
+				}
+			}
+			if _, most := groupsLed(m); most >= 2*largest && most > groups/nodes+1 {
+				t.Errorf("%d nodes, %d groups: a node leads %d, and the largest set has %d", nodes, groups, most, largest)
+			}
+			if again := m.SharedLeaders(); len(again) > 0 {
+				t.Errorf("%d nodes, %d groups: leaders move again: %v", nodes, groups, again)
+			}
+		}
+	}
+}
+
+func TestLeadersStayIfAllNodesHoldEverything(t *testing.T) {
+	if fewest, most := groupsLed(sharingMap(t, 3, 6)); fewest != 2 || most != 2 {
+		t.Errorf("nodes lead %d to %d groups, want 2", fewest, most)
+	}
+}
+
+func TestBothOtherMembersSendTheReplicasOfALostNode(t *testing.T) {
+	for place := range 3 {
+		m := sharingMap(t, 6, 12)
+		set := m.Groups[0].Warm()
+		report := Report{Silent: map[string]bool{set[place]: true}}
+		if senders := NewPlanner(m, report).Senders(); len(senders) > 0 {
+			t.Errorf("leaders move for a node that may return: %v", senders)
+		}
+		m, _ = m.WithState(set[place], Lost)
+		m = m.WithLeaders(NewPlanner(m, report).Senders())
+		var senders []string
+		for _, p := range NewPlanner(m, report).Next() {
+			g, _ := m.Group(p.Group)
+			senders = append(senders, slices.DeleteFunc(g.Warm(), func(node string) bool { return node == set[place] })[0])
+		}
+		slices.Sort(senders)
+		if want := slices.Sorted(slices.Values(slices.Delete(set, place, place+1))); !slices.Equal(senders, want) {
+			t.Errorf("the node at place %d is copied from %v, want %v", place, senders, want)
+		}
+	}
 }

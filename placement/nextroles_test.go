@@ -51,7 +51,7 @@ func TestTwoDataNodesAndAWitnessFormInAnyOrderAndGrow(t *testing.T) {
 			wantRoles(t, m, "n1 n2 (w1)")
 			report := filled(m, 100)
 			report.ClusterPort = true
-			if got := sentences(m, report); got != "" || len(m.Groups) != groups || len(m.EvenLeaders()) > 0 {
+			if got := sentences(m, report); got != "" || len(m.Groups) != groups || m.SharesLeaders() {
 				t.Errorf("%v: %d groups, want %d; changes: %s", order, len(m.Groups), groups, got)
 			}
 			for nodes := int64(3); nodes <= 5; nodes++ {

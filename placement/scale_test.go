@@ -24,7 +24,7 @@ func TestScale(t *testing.T) {
 	t.Parallel()
 	const data = 1 << 40
 	formed := map[int]*fleet{100: newFleet(t, 100, 384, data), 150: newFleet(t, 150, 384, data)}
-	rows := "| change | moves | GiB sent | of the least possible | time | load of the nodes, % of the mean | groups that a node leads | pairs that share a group |\n|---|---|---|---|---|---|---|---|\n"
+	rows := "| change | moves | GiB sent | of the least possible | time | load of the nodes, % of the mean | most groups that a node leads | pairs that share a group |\n|---|---|---|---|---|---|---|---|\n"
 	pictures := map[string]string{}
 	for _, tc := range []struct {
 		name    string
@@ -57,19 +57,19 @@ func TestScale(t *testing.T) {
 		f.settle()
 		end := f.loads[len(f.loads)-1]
 		low, high := 100*end.low/end.mean, 100*end.high/end.mean
-		fewest, most := f.leads()
+		_, most := f.leads()
 		ratio := "–"
 		if least > 0 {
 			ratio = fmt.Sprintf("%.2f", float64(f.sent)/float64(least))
 		}
-		rows += fmt.Sprintf("| %s | %d | %.0f | %s | %v | %.0f–%.0f | %d–%d | %d |\n", tc.name, f.moves, float64(f.sent)/gib, ratio, f.now, low, high, fewest, most, placement.SharingPairs(f.Map))
+		rows += fmt.Sprintf("| %s | %d | %.0f | %s | %v | %.0f–%.0f | %d | %d |\n", tc.name, f.moves, float64(f.sent)/gib, ratio, f.now, low, high, most, placement.SharingPairs(f.Map))
 		if low < 85 || high > 115 {
 			t.Errorf("%s: nodes have %.0f to %.0f %% of the mean load", tc.name, low, high)
 		}
 		if float64(f.sent-f.gathered) > 1.3*float64(least) || f.gathered > least {
 			t.Errorf("%s: %d bytes are sent, %d of them for fewer copysets; %d are enough", tc.name, f.sent, f.gathered, least)
 		}
-		if mean := len(f.Groups) / len(f.has()); most > 2*mean+1 {
+		if held := 3 * len(f.Groups) / len(f.has()); most > held+2 {
 			t.Errorf("%s: a node leads %d groups", tc.name, most)
 		}
 		if tc.picture != "" {

@@ -18,6 +18,12 @@ func (n *Node) newFitness() *fitness.Watch {
 	return fitness.New(fitness.Config{
 		Self: n.cfg.ID, Log: n.log, Map: n.cluster.Map, View: n.roster.View, Priority: n.cfg.Priority, ProbePort: n.cfg.ProbePort,
 		Disk: diskConfig(n), Links: linkConfig(n),
+		Processors: fitness.ProcessorConfig{
+			Load: n.cfg.ProcessorLoad,
+			Statuses: func(ctx context.Context, nodes []string) []clusterop.NodeStatus {
+				return n.reporter.briefStatuses(ctx, nodes)
+			},
+		},
 		Master:   func() string { return n.master.Followed() },
 		OnChange: n.roster.Notify,
 		OnRanks:  func() { n.hosting.BalanceSoon() },

@@ -75,6 +75,8 @@ func (d *diagnosis) unfitNodes() (notices []string) {
 			notices = append(notices, node+" is less fit to lead than other nodes: "+s.Fitness.Reason)
 		case 2*len(probations[node]) >= answering:
 			notices = append(notices, node+" keeps failing, so it leads again in "+Roughly(slices.Max(probations[node]))+": check its network and its log")
+		case s.Fitness.Spreads:
+			notices = append(notices, node+" has been short of processors, so the other nodes of its copyset lead some of its groups")
 		}
 	}
 	return notices

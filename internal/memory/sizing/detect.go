@@ -2,10 +2,11 @@ package sizing
 
 import (
 	"io/fs"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/sys/cgroup"
 )
 
 // Available returns how many bytes of memory this process should use, or 0 if the system does not tell. That is the limit of its cgroup.
@@ -21,52 +22,27 @@ func Available(root fs.FS) int64 {
 }
 
 func cgroupLimits(root fs.FS) (limits []int64) {
-	for _, group := range cgroups(root) {
-		limits = append(limits, group.limits(root)...)
+	for _, group := range cgroup.Of(root, "memory") {
+		limits = append(limits, limitsOf(root, group)...)
 	}
 	return limits
 }
 
-// cgroup is a control group for memory.
-type cgroup struct {
-	dir      string
-	version1 bool
-}
-
-// cgroups returns the process's cgroup and those above it, in versions 1 and 2. A container may see only the top one.
-func cgroups(root fs.FS) (groups []cgroup) {
-	for line := range strings.Lines(read(root, "proc/self/cgroup")) {
-		_, line, _ = strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(line, ":")
-		mount := "sys/fs/cgroup"
-		version1 := slices.Contains(strings.Split(controllers, ","), "memory")
-		if version1 {
-			mount = "sys/fs/cgroup/memory"
-		} else if controllers != "" {
-			continue
-		}
-		for dir := path.Join(mount, path.Clean("/"+group)); len(dir) >= len(mount); dir = path.Dir(dir) {
-			groups = append(groups, cgroup{dir, version1})
-		}
-	}
-	return groups
-}
-
-func (c cgroup) limits(root fs.FS) (limits []int64) {
+func limitsOf(root fs.FS, group cgroup.Group) (limits []int64) {
 	files := []string{"memory.max", "memory.high"}
-	if c.version1 {
+	if group.Version1 {
 		files = []string{"memory.limit_in_bytes"}
 	}
 	for _, file := range files {
-		limits = appendLimit(limits, read(root, path.Join(c.dir, file)))
+		limits = appendLimit(limits, group.Read(root, file))
 	}
-	return appendLimit(limits, inheritedLimit(root, c.dir))
+	return appendLimit(limits, inheritedLimit(root, group))
 }
 
 // inheritedLimit returns the lowest limit of a cgroup and of its parents, even of those that a container cannot see. Version 2 does not
 // report it, so the result is then "".
-func inheritedLimit(root fs.FS, dir string) string {
-	for line := range strings.Lines(read(root, path.Join(dir, "memory.stat"))) {
+func inheritedLimit(root fs.FS, group cgroup.Group) string {
+	for line := range strings.Lines(group.Read(root, "memory.stat")) {
 		if limit, found := strings.CutPrefix(line, "hierarchical_memory_limit "); found {
 			return strings.TrimSpace(limit)
 		}

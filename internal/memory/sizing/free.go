@@ -2,10 +2,11 @@ package sizing
 
 import (
 	"io/fs"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/sys/cgroup"
 )
 
 // Free returns how many more bytes of memory the machine and the process's cgroups have. Cached files count as free. known is false if the
@@ -15,9 +16,9 @@ func Free(root fs.FS) (bytes int64, known bool) {
 	if kib, found := field(read(root, "proc/meminfo"), "MemAvailable:"); found {
 		free = append(free, kib<<10)
 	}
-	for _, group := range cgroups(root) {
-		for _, limit := range group.limits(root) {
-			free = append(free, max(limit-group.used(root), 0))
+	for _, group := range cgroup.Of(root, "memory") {
+		for _, limit := range limitsOf(root, group) {
+			free = append(free, max(limit-usedBy(root, group), 0))
 		}
 	}
 	if len(free) == 0 {
@@ -26,14 +27,14 @@ func Free(root fs.FS) (bytes int64, known bool) {
 	return slices.Min(free), true
 }
 
-// used returns the bytes that the system cannot take back from a cgroup.
-func (c cgroup) used(root fs.FS) int64 {
+// usedBy returns the bytes that the system cannot take back from a cgroup.
+func usedBy(root fs.FS, group cgroup.Group) int64 {
 	usage, prefix := "memory.current", ""
-	if c.version1 {
+	if group.Version1 {
 		usage, prefix = "memory.usage_in_bytes", "total_"
 	}
-	bytes, _ := strconv.ParseInt(read(root, path.Join(c.dir, usage)), 10, 64) // 0 if the system does not tell
-	stat := read(root, path.Join(c.dir, "memory.stat"))
+	bytes, _ := strconv.ParseInt(group.Read(root, usage), 10, 64) // 0 if the system does not tell
+	stat := group.Read(root, "memory.stat")
 	active, _ := field(stat, prefix+"active_file")
 	inactive, _ := field(stat, prefix+"inactive_file")
 	return max(bytes-active-inactive, 0)

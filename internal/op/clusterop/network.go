@@ -87,6 +87,8 @@ type Fitness struct {
 	// Recovering says that the fault is gone, and that the node waits before it leads again.
 	Recovering     bool `codec:"recovering,omitempty"`
 	PriorityOffset int  `codec:"priority_offset,omitempty"` // from DefaultPriority
+	// Spreads says that the node has been short of processors, and lets the other nodes of its copysets lead too.
+	Spreads bool `codec:"spreads,omitempty"`
 }
 
 // Priority returns the node's replica-priority: lower wins, and a node with 0 leads only while no other can.

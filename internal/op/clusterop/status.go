@@ -40,6 +40,8 @@ type NodeStatus struct {
 	CountsDatabases bool `codec:"counts_databases,omitempty"`
 	// DiskWrite is how long its recent writes to disk took, in µs. It is 0 if there were none.
 	DiskWrite int64 `codec:"disk_write,omitempty"`
+	// ProcessorLoad is how many percent of its processors were taken in the last seconds. It is nil if that is not known.
+	ProcessorLoad *int `codec:"processor_load,omitempty"`
 	// Archive is nil if the node has none.
 	Archive *ArchiveStatus `codec:"archive,omitempty"`
 	// ToldToStop says that it will stop as soon as its groups allow.

@@ -9,11 +9,13 @@
 // The roster takes the fitness to all nodes. A node cannot count its own crashes, so the others put it on probation (probation.go).
 // Leaders then order the nodes by rank (rank.go), and hand over to a better one.
 //
+// A node that is short of processors keeps its rank (processors.go). It only shares its groups with nodes of that rank (spread.go).
+//
 // # Invariants
 //
 //   - A fault needs a clearly better node. If all nodes are equally bad, none has one.
 //   - A fault outlasts its cause, and each new one lasts longer (finding.go).
-//   - A leader hands over only to a better rank. So no two nodes hand a group back and forth.
+//   - A leader hands over only to a better rank, or to a node that all prefer. So no two nodes hand a group back and forth.
 //   - A sound node tests no link. It asks others only if it is far from a majority.
 //   - Safety never depends on a rank.
 //

@@ -54,6 +54,7 @@ type Ranking struct {
 	self        string
 	cluster     *placement.Map
 	fitness     func(node string) clusterop.Fitness
+	running     func(node string) bool
 	onProbation func(node string) bool // nil: none is
 }
 

@@ -16,20 +16,21 @@ import (
 	"github.com/ringraft/ringraft/shard/internal/timing"
 )
 
-// checkPeriod is the time between two checks of the links and the ports.
+// checkPeriod is the time between two checks of the links, the ports and the processors.
 const checkPeriod = 6 * timing.Tick
 
 // Config is what a [Watch] needs from its node.
 type Config struct {
-	Self      string
-	Log       *slog.Logger
-	Map       func() *placement.Map
-	View      func() *roster.View
-	Priority  *priority.Setting
-	Master    func() string // the node that all groups follow, or ""
-	Disk      DiskConfig
-	Links     LinkConfig
-	ProbePort PortProbe // may be nil
+	Self       string
+	Log        *slog.Logger
+	Map        func() *placement.Map
+	View       func() *roster.View
+	Priority   *priority.Setting
+	Master     func() string // the node that all groups follow, or ""
+	Disk       DiskConfig
+	Links      LinkConfig
+	Processors ProcessorConfig
+	ProbePort  PortProbe // may be nil
 	// OnChange is called when the fitness or the probes have changed, and OnRanks when other leaders may be better. They must not block.
 	OnChange, OnRanks func()
 	// Record adds a handover to the events of the cluster.
@@ -42,6 +43,7 @@ type Watch struct {
 	disk       diskWatch
 	links      linkWatch
 	ports      portWatch
+	processors processorWatch
 	probations probations
 	handovers  chan meta.Handover // that are not recorded yet
 
@@ -56,10 +58,12 @@ func New(cfg Config) *Watch {
 		disk:       diskWatch{DiskConfig: cfg.Disk},
 		links:      linkWatch{LinkConfig: cfg.Links, self: cfg.Self, cluster: cfg.Map},
 		ports:      portWatch{self: cfg.Self, cluster: cfg.Map, view: cfg.View, probe: cfg.ProbePort},
+		processors: processorWatch{ProcessorConfig: cfg.Processors},
 		probations: probations{byNode: map[string]*absences{}},
 		handovers:  make(chan meta.Handover, 1),
 	}
 	w.links.mayLead = w.mayLead
+	w.processors.ranking = w.Ranking
 	return w
 }
 
@@ -70,6 +74,7 @@ func (w *Watch) Run(ctx context.Context) {
 	running.Go(func() { w.repeat(ctx, samplePeriod, w.disk.check) })
 	running.Go(func() { w.repeat(ctx, checkPeriod, w.checkLinks) })
 	running.Go(func() { w.repeat(ctx, checkPeriod, w.checkPorts) })
+	running.Go(func() { w.repeat(ctx, checkPeriod, w.checkProcessors) })
 	running.Go(func() { w.recordHandovers(ctx) })
 	w.followRoster(ctx)
 }
@@ -101,6 +106,8 @@ func (w *Watch) checkPorts(ctx context.Context, _ time.Duration) {
 	w.ports.noteOwn(w.cfg.View().Members[w.cfg.Self])
 }
 
+func (w *Watch) checkProcessors(ctx context.Context, _ time.Duration) { w.processors.check(ctx) }
+
 func (w *Watch) followRoster(ctx context.Context) {
 	for {
 		view := w.cfg.View()
@@ -131,6 +138,13 @@ func (w *Watch) publish() {
 	default:
 		w.cfg.Log.Info("other nodes are fitter to lead than this one", "reason", now.Reason)
 	}
+	switch {
+	case now.Spreads == before.Spreads:
+	case now.Spreads:
+		w.cfg.Log.Info("this node spreads the groups that it leads", "reason", w.processors.finding.current().Reason)
+	default:
+		w.cfg.Log.Info("this node takes back the groups that it has spread")
+	}
 	w.cfg.OnChange()
 	w.cfg.OnRanks()
 }
@@ -143,6 +157,7 @@ func (w *Watch) Own() (own clusterop.Fitness) {
 			own = found
 		}
 	}
+	own.Spreads = w.processors.spreads()
 	own.PriorityOffset = int(w.cfg.Priority.Get() - clusterop.DefaultPriority)
 	return own
 }
@@ -157,6 +172,14 @@ func (w *Watch) DiskSlow() bool { return w.disk.slow() }
 
 // WriteTime returns how long recent writes to disk took, at least 1 µs. It is 0 if there were none.
 func (w *Watch) WriteTime() time.Duration { return w.disk.writeTime() }
+
+// ProcessorLoad returns how many percent of the node's processors were taken in the last seconds, or nil if that is not known.
+func (w *Watch) ProcessorLoad() *int {
+	if w.processors.Load == nil {
+		return nil
+	}
+	return new(int(w.processors.percent.Load()))
+}
 
 // Measure answers another node that compares its links.
 func (w *Watch) Measure(ctx context.Context, q Question) Measurement { return w.links.measure(ctx, q) }
@@ -178,6 +201,7 @@ func (w *Watch) Ranking() Ranking {
 			}
 			return members[node].Fitness
 		},
+		running:     func(node string) bool { return node == w.cfg.Self || members[node].Running },
 		onProbation: func(node string) bool { return w.Probation(node) > 0 && node != w.cfg.Master() },
 	}
 }

@@ -105,7 +105,7 @@ func (t traffic) idleNodes(m placement.Map, doc StatusDocument) []string {
 	case t.standalone:
 		return []string{finding + "turn standalone mode off once no client needs the single master"}
 	}
-	return []string{finding + "move leaders with ringraft cluster transfer"}
+	return nil // the leaders spread when they need more processors
 }
 
 // smallRanges returns a finding if some replicas have no cluster port of their own.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/sys/processors"
 	"github.com/ringraft/ringraft/internal/sys/usage"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/session"
@@ -94,9 +95,9 @@ func TestASessionThatHasEndedCountsNoProcessorTime(t *testing.T) {
 	do(hotKeysStart, "START METRICS 1 CPU")
 	c.Server.traffic.Load().stop()
 	want := do(hotKeysGet, "GET")
-	before, _ := processorTime() // 0 where it is not known
+	before, _ := processors.Time() // 0 where it is not known
 	for now := before; now > 0 && now < before+2*time.Millisecond; {
-		now, _ = processorTime()
+		now, _ = processors.Time()
 	}
 	if got := do(hotKeysGet, "GET"); got != want {
 		t.Errorf("%q, want %q", got, want)

@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/redis/keyslot"
 	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/processors"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/topology"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
@@ -67,7 +68,7 @@ func (t *traffic) stop() bool {
 		t.timer.Stop()
 	}
 	t.ended = time.Now()
-	t.user[1], t.system[1] = processorTime()
+	t.user[1], t.system[1] = processors.Time()
 	return true
 }
 
@@ -181,7 +182,7 @@ func hotKeysStart(c *Client, q command.Request, r *wire.Reply) error {
 		}
 	}
 	t.begun = time.Now()
-	t.user[0], t.system[0] = processorTime()
+	t.user[0], t.system[0] = processors.Time()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !c.Server.traffic.CompareAndSwap(before, t) {
@@ -249,7 +250,7 @@ func hotKeysGet(c *Client, _ command.Request, r *wire.Reply) error {
 	runs, took := t.ended.IsZero(), t.ended.Sub(t.begun)
 	if runs {
 		took = time.Since(t.begun)
-		t.user[1], t.system[1] = processorTime()
+		t.user[1], t.system[1] = processors.Time()
 	}
 	fields := 7
 	if t.slots != nil {

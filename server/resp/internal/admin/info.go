@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringraft/ringraft/internal/op/clusterop"
 	"github.com/ringraft/ringraft/internal/redis/number"
+	"github.com/ringraft/ringraft/internal/sys/processors"
 	"github.com/ringraft/ringraft/server/resp/internal/command"
 	"github.com/ringraft/ringraft/server/resp/internal/pubsub"
 	"github.com/ringraft/ringraft/server/resp/internal/topology"
@@ -105,7 +106,7 @@ func (c *Client) runID() string {
 }
 
 func infoProcessor(*Client) ([]string, error) {
-	user, system := processorTime()
+	user, system := processors.Time()
 	return []string{fmt.Sprintf("used_cpu_sys:%f", system.Seconds()), fmt.Sprintf("used_cpu_user:%f", user.Seconds())}, nil
 }
 

@@ -1,14 +1,14 @@
 //go:build unix
 
-package admin
+package processors
 
 import (
 	"syscall"
 	"time"
 )
 
-// processorTime returns how long this process has used a processor, by itself and in the system.
-func processorTime() (user, system time.Duration) {
+// Time returns how long this process has used a processor, by itself and in the system.
+func Time() (user, system time.Duration) {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
 		return 0, 0
