@@ -108,9 +108,18 @@ func (b *Batch) routeTo(group uint64) (position int, found bool) {
 
 // Start reads the commands, and calls done on any goroutine, which it must not block. Start waits for no other node.
 func (b *Batch) Start(done func()) {
-	b.done = done
-	b.startRound()
+	b.Prepare(done)
+	b.client.Send(b)
 }
+
+// Prepare is the part of Start that reads the local keys. [Client.Send] must follow.
+func (b *Batch) Prepare(done func()) {
+	b.done = done
+	b.prepareRound()
+}
+
+// AsksOthers reports whether a prepared batch has keys for other nodes.
+func (b *Batch) AsksOthers() bool { return len(b.sections) > 0 }
 
 // Outcome returns what has become of the i-th command. The reads are valid until Close.
 func (b *Batch) Outcome(i int) (Outcome, []Read) {

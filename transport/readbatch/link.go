@@ -37,9 +37,12 @@ func (l *link) paused() bool {
 	return resumes != nil && time.Now().Before(*resumes)
 }
 
-func (l *link) send(s *section) {
-	added := l.rounds.Add(s)
-	if !added {
+func (l *link) send(sections []*section) {
+	added := l.rounds.Add(sections...)
+	if added {
+		return
+	}
+	for _, s := range sections {
 		s.end(nil, true)
 	}
 }

@@ -1,6 +1,7 @@
 package readbatch
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/ringraft/ringraft/internal/sys/reuse"
@@ -24,7 +25,7 @@ func (s *section) end(answer []byte, failed bool) {
 	s.batch.countEnd()
 }
 
-func (b *Batch) startRound() {
+func (b *Batch) prepareRound() {
 	b.readLocalKeys()
 	clear(b.sections)
 	b.sections = reuse.Empty(b.sections)
@@ -39,10 +40,29 @@ func (b *Batch) startRound() {
 		}
 	}
 	b.pending.Store(int32(len(b.sections)) + 1)
-	for i := range b.sections {
-		b.sections[i].link.send(&b.sections[i])
+}
+
+// Send starts the rounds of prepared batches. They share one call to each node. Send waits for none.
+func (c *Client) Send(batches ...*Batch) {
+	var few [4]*section
+	sections := few[:0]
+	for _, b := range batches {
+		for i := range b.sections {
+			sections = append(sections, &b.sections[i])
+		}
 	}
-	b.countEnd()
+	slices.SortStableFunc(sections, func(a, b *section) int { return cmp.Compare(a.link.node, b.link.node) })
+	for len(sections) > 0 {
+		n := 1
+		for n < len(sections) && sections[n].link == sections[0].link {
+			n++
+		}
+		sections[0].link.send(sections[:n])
+		sections = sections[n:]
+	}
+	for _, b := range batches {
+		b.countEnd()
+	}
 }
 
 // readLocalKeys stops at the first command that it cannot answer. A read that must ask its leader holds back the later ones.
@@ -88,7 +108,7 @@ func (b *Batch) endRound() {
 	}
 	b.validating = b.planValidation()
 	if b.validating {
-		b.startRound()
+		b.Start(b.done)
 	} else {
 		b.done()
 	}

@@ -36,15 +36,15 @@ func NewRounds[T any](round func(context.Context, []T)) *Rounds[T] {
 	return r
 }
 
-// Add lets w wait for the next round. It returns false, and does nothing, when too
+// Add lets callers wait for the next round. It returns false, and does nothing, when too
 // many wait already or after Close.
-func (r *Rounds[T]) Add(w T) bool {
+func (r *Rounds[T]) Add(callers ...T) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed || len(r.waiting) >= maxWaiting {
 		return false
 	}
-	r.waiting = append(r.waiting, w)
+	r.waiting = append(r.waiting, callers...)
 	if !r.running {
 		r.running = true
 		r.wg.Go(r.run)

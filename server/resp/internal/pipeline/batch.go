@@ -40,6 +40,8 @@ type batchState struct {
 	ticket   *ticket
 	// singly is how many writes run by themselves, because their commit was refused. One of them may be the cause.
 	singly int
+	// mostSeries is how many series may take the place of a transaction. It is 0 until the first one is planned.
+	mostSeries int
 	// largeResults says that a series has ended early. The executor has room for more results.
 	largeResults bool
 	// ordersGroups says that the last plan would be faster with WRITEORDER key.

@@ -20,6 +20,7 @@ import (
 	"github.com/ringraft/ringraft/server/resp/internal/stats"
 	"github.com/ringraft/ringraft/server/resp/internal/tracking"
 	"github.com/ringraft/ringraft/server/resp/internal/waiting"
+	"github.com/ringraft/ringraft/server/resp/internal/wave"
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 	"github.com/ringraft/ringraft/transport/caller"
 	"github.com/ringraft/ringraft/transport/readbatch"
@@ -65,6 +66,7 @@ type Front struct {
 	Forwarder   *Forwarder        // nil: all jobs run on this node
 	ReadBatches *readbatch.Client // nil: each remote read is a request of its own
 	series      *sharedSeries
+	waves       *waves
 	batches     sync.Pool // of *batch, so that idle connections have none
 	lookups     sync.Pool // of *lookups
 }
@@ -72,6 +74,7 @@ type Front struct {
 // NewFront returns a front without pipelines.
 func NewFront(cfg Config) *Front {
 	f := &Front{Config: cfg, series: newSharedSeries(cfg.Cluster, cfg.Leader)}
+	f.waves = newWaves(f)
 	f.batches.New = func() any { return newBatch() }
 	f.lookups.New = func() any { return new(lookups) }
 	return f
@@ -119,6 +122,9 @@ type Pipeline struct {
 	tx       *exec.Tx       // in which it runs, or nil
 	tracked  *tracking.Step // of the running step; nil without CLIENT TRACKING
 	pushed   [][]byte       // keys whose blocked clients must try before the next step
+
+	wave         wave.Ticket // of the running step
+	readsInWaves int         // for how many more batches
 
 	burst      burst
 	inputReads inputReads
@@ -231,6 +237,7 @@ func (p *Pipeline) beginBatch() {
 	p.batch = p.front.batches.Get().(*batch)
 	p.Prefetch()
 	p.batch.memory.Account = p.session.Account
+	p.readsInWaves = max(p.readsInWaves-1, 0)
 }
 
 // endsBatch reports whether the batch must run behind its newest unit. A leading read has nothing to gain from later ones.
@@ -262,4 +269,7 @@ func (p *Pipeline) FlushWritesOf(keys [][]byte) {
 }
 
 // Close closes the connection's memory account, once the cluster has answered all its operations.
-func (p *Pipeline) Close() { p.inFlight.done() }
+func (p *Pipeline) Close() {
+	p.wave.End()
+	p.inFlight.done()
+}

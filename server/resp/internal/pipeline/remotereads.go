@@ -61,7 +61,8 @@ func (p *Pipeline) startReadBatch(units []unit) (started bool) {
 	}
 	p.beginTracking(nil)
 	p.inFlight.add()
-	r.batch.Start(p.inFlight.done)
+	r.batch.Prepare(p.inFlight.done)
+	p.sendReads(r.batch)
 	return true
 }
 
