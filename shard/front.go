@@ -11,6 +11,7 @@ import (
 	"github.com/ringraft/ringraft/placement/roster"
 	"github.com/ringraft/ringraft/shard/health"
 	"github.com/ringraft/ringraft/shard/internal/batch"
+	"github.com/ringraft/ringraft/shard/internal/fitness"
 	"github.com/ringraft/ringraft/shard/internal/forward"
 	"github.com/ringraft/ringraft/shard/internal/hosting"
 	"github.com/ringraft/ringraft/shard/internal/meta"
@@ -41,6 +42,7 @@ type Front struct {
 	reader    *reads.Reader
 	forwarder *forward.Forwarder
 	flusher   *batch.Flusher
+	fitness   *fitness.Watch
 }
 
 // ID returns the node's id.
@@ -142,6 +144,9 @@ func (f *Front) Deposed(group uint64) (replaced time.Time, pending bool) {
 // BeforeCommit asks for a group commit, and calls write right before it. The writes that it starts are part of that commit. write must not
 // block.
 func (f *Front) BeforeCommit(write func()) { f.flusher.Defer(write) }
+
+// HasSpareProcessors reports whether less than half of the node's processors are known to be taken.
+func (f *Front) HasSpareProcessors() bool { return f.fitness.HasSpareProcessors() }
 
 // WatchKey notices the writes of a key at this node's replica. It returns nil if there is none.
 func (f *Front) WatchKey(key []byte) op.KeyWatch {

@@ -14,6 +14,7 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/short"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/placement"
 )
 
 var rounds = flag.Int("rounds", 1, "how many times a rolling restart goes round")
@@ -76,11 +77,11 @@ func waitCaughtUpUnderLoad(c *livecluster.Cluster) {
 		if err != nil {
 			return err
 		}
-		return nearlyCaughtUp(nodes)
+		return nearlyCaughtUp(nodes, c.ClusterMap())
 	})
 }
 
-func nearlyCaughtUp(nodes []clusterop.NodeStatus) error {
+func nearlyCaughtUp(nodes []clusterop.NodeStatus, m placement.Map) error {
 	const few = 100 // entries
 	commit := map[uint64]uint64{}
 	for _, n := range nodes {
@@ -89,8 +90,9 @@ func nearlyCaughtUp(nodes []clusterop.NodeStatus) error {
 		}
 	}
 	for _, n := range nodes {
-		if n.State != "up" || len(n.Replicas) != len(commit) {
-			return fmt.Errorf("%s is %s with %d of %d replicas", n.Node, n.State, len(n.Replicas), len(commit))
+		wanted := len(m.Replicas(n.Node)) + 1 // with the meta group
+		if n.State != "up" || len(n.Replicas) < wanted {
+			return fmt.Errorf("%s is %s with %d of %d replicas", n.Node, n.State, len(n.Replicas), wanted)
 		}
 		for _, r := range n.Replicas {
 			if livecluster.Reached(r)+few < commit[r.Group] {

@@ -161,7 +161,7 @@ func (f *fullCache) evictions() (map[string]uint64, error) {
 			}
 		}
 	}
-	return counts, errors.Join(err, nearlyCaughtUp(nodes))
+	return counts, errors.Join(err, nearlyCaughtUp(nodes, f.cluster.ClusterMap()))
 }
 
 func (f *fullCache) checkEvictedSince(before map[string]uint64) error {

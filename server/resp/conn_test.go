@@ -82,6 +82,7 @@ func (n *standIn) Users() *access.Directory                             { return
 func (n *standIn) Problem(uint64) string                                { return "" }
 
 func (n *standIn) Leads(uint64) bool                   { return false }
+func (n *standIn) HasSpareProcessors() bool            { return true }
 func (n *standIn) BeforeCommit(write func())           { write() }
 func (n *standIn) WatchKey([]byte) op.KeyWatch         { return nil }
 func (n *standIn) Proposed(_, _ uint64) bool           { return false }

@@ -56,6 +56,7 @@ func TestSimAnUpgradedClusterGathersOnCopysets(t *testing.T) {
 				break
 			}
 		}
+		awaitLeaders(c, "after the moves", 15*time.Second, 2)
 		stop()
 		c.CheckKeys(200)
 		for _, g := range c.ClusterMap().Groups {

@@ -22,6 +22,8 @@ const (
 	loadSamples = 5
 	// shortLoad is the share of its processors from which a node is short of them.
 	shortLoad = 0.85
+	// Below spareLoad, a node has processors to spare.
+	spareLoad = 0.5
 	// leastRelief is how much less load the other nodes must have.
 	leastRelief = 0.15
 	// lacksProcessors is the fault of the watch's finding. It lowers no rank.
@@ -42,6 +44,7 @@ type processorWatch struct {
 	ranking func() Ranking
 	finding finding
 	percent atomic.Int32 // the mean of samples
+	spare   atomic.Bool  // by the last sample
 
 	samples []float64 // the oldest first; check owns them
 }
@@ -54,6 +57,7 @@ func (w *processorWatch) check(ctx context.Context) {
 		return
 	}
 	w.samples = append(w.samples[max(len(w.samples)-loadSamples+1, 0):], w.Load())
+	w.spare.Store(w.samples[len(w.samples)-1] < spareLoad)
 	load := mean(w.samples)
 	w.percent.Store(int32(100 * load))
 	switch {

@@ -6,8 +6,8 @@ import (
 	"github.com/ringraft/ringraft/placement"
 )
 
-// A node that is short of processors deals out the groups that prefer it: it keeps the first, gives the second to that group's next node,
-// and so on. All nodes compute that from the map and the roster. It depends on the load of no other node, so no group is handed back.
+// A node that is short of processors deals out the groups that prefer it: it keeps the first, gives the second to another node of
+// that group, and so on. All nodes compute that from the map and the roster. It depends on the load of no other node, so no group is handed back.
 
 // Preference returns the nodes that may lead a group, the preferred one first. Ranks come before this order.
 func (r Ranking) Preference(placed placement.Group) []string {
@@ -20,9 +20,15 @@ func (r Ranking) Preference(placed placement.Group) []string {
 		return warm
 	}
 	turn := slices.IndexFunc(r.groupsOf(best[0]), func(g placement.Group) bool { return g.ID == placed.ID })
-	leader := best[max(turn, 0)%len(best)]
+	leader := dealtTo(best, max(turn, 0))
 	others := slices.DeleteFunc(slices.Clone(warm), func(node string) bool { return node == leader })
 	return slices.Insert(others, 0, leader)
+}
+
+// dealtTo returns the node for a turn. The groups of a copyset differ in their second preference, so the other nodes go by name.
+func dealtTo(best []string, turn int) string {
+	inTurn := slices.Concat(best[:1], slices.Sorted(slices.Values(best[1:])))
+	return inTurn[turn%len(inTurn)]
 }
 
 // bestOf returns the running nodes of a group that have its best rank, in the order of the map.
@@ -55,8 +61,7 @@ func (r Ranking) spreadTargets() (nodes []string) {
 		return nil
 	}
 	for turn, g := range r.groupsOf(r.self) {
-		best := r.bestOf(g)
-		if leader := best[turn%len(best)]; leader != r.self && !slices.Contains(nodes, leader) {
+		if leader := dealtTo(r.bestOf(g), turn); leader != r.self && !slices.Contains(nodes, leader) {
 			nodes = append(nodes, leader)
 		}
 	}

@@ -181,6 +181,9 @@ func (w *Watch) ProcessorLoad() *int {
 	return new(int(w.processors.percent.Load()))
 }
 
+// HasSpareProcessors reports whether less than half of them were taken in the last second. It is false if that is not known.
+func (w *Watch) HasSpareProcessors() bool { return w.processors.spare.Load() }
+
 // Measure answers another node that compares its links.
 func (w *Watch) Measure(ctx context.Context, q Question) Measurement { return w.links.measure(ctx, q) }
 

@@ -38,6 +38,8 @@
 // The first write takes all later writes of the batch into its step (plan.go). So a batch has one commit. Reads stay out of it unless their
 // order needs it, and messages are published after it.
 //
+// At a busy node of a sharded cluster, series and remote reads wait for the next wave (waves.go).
+//
 // A barrier runs by its handler (handlers.go). So do a blocking pop, and MGET or DEL of several keys, when they have no
 // commit to share. Package handlers has the handlers of commands on data.
 //

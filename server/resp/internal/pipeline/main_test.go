@@ -220,3 +220,5 @@ func bulks(args ...string) string {
 func newTestReader(src io.Reader) *wire.Reader {
 	return &wire.Reader{Reader: stream.Reader{Src: src, Arm: func(bool) error { return nil }}}
 }
+
+func (*rig) HasSpareProcessors() bool { return true }

@@ -32,6 +32,7 @@ type Node interface {
 	// Refresh makes sure that the next LookUp can answer asked at level Linearizable. It returns false if that is not possible here.
 	Refresh(ctx context.Context, asked []op.Lookup) bool
 	Now() int64
+	HasSpareProcessors() bool
 }
 
 // Leader gives access to the commits of the groups that this node leads. shard.Front documents the methods.
@@ -123,8 +124,8 @@ type Pipeline struct {
 	tracked  *tracking.Step // of the running step; nil without CLIENT TRACKING
 	pushed   [][]byte       // keys whose blocked clients must try before the next step
 
-	wave         wave.Ticket // of the running step
-	readsInWaves int         // for how many more batches
+	wave         wave.Member
+	readsInWaves int // for how many more batches
 
 	burst      burst
 	inputReads inputReads
@@ -270,6 +271,6 @@ func (p *Pipeline) FlushWritesOf(keys [][]byte) {
 
 // Close closes the connection's memory account, once the cluster has answered all its operations.
 func (p *Pipeline) Close() {
-	p.wave.End()
+	p.wave.EndStep()
 	p.inFlight.done()
 }

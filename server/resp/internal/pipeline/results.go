@@ -16,7 +16,7 @@ import (
 // endStep queues the replies up to the first unit that has none.
 func (p *Pipeline) endStep() {
 	defer p.session.Account.EndRequest()
-	p.wave.End()
+	p.wave.EndStep()
 	p.client.StepEnded()
 	p.reviewCalls()
 	p.endReadBatch()

@@ -33,9 +33,10 @@ type waves struct {
 }
 
 func newWaves(f *Front) *waves {
-	crowd := func() int { return max(leastCrowd, len(f.Cluster.Map().Nodes)) }
-	return &waves{Scheduler: wave.New(wave.Config[step]{Crowd: crowd, Send: f.sendWave})}
+	return &waves{Scheduler: wave.New(wave.Config[step]{Crowd: f.crowd, Send: f.sendWave})}
 }
+
+func (f *Front) crowd() int { return max(leastCrowd, len(f.Cluster.Map().Nodes)) }
 
 func (f *Front) sendWave(writes, reads []step) {
 	var calls []*call
@@ -53,9 +54,10 @@ func (f *Front) sendWave(writes, reads []step) {
 	f.ReadBatches.Send(batches...)
 }
 
-// movesInWaves reports whether the batch is a pipeline in a cluster whose nodes lack replicas, and another node leads some keys.
+// movesInWaves reports whether the batch is a pipeline in a cluster whose nodes lack replicas, and another node leads some keys. Waves
+// trade time for processor time, so a node that has enough of that sends none.
 func (p *Pipeline) movesInWaves() bool {
-	if len(p.batch.units) == 1 || p.session.ClusterPort {
+	if len(p.batch.units) == 1 || p.session.ClusterPort || p.front.Node.HasSpareProcessors() {
 		return false
 	}
 	m := p.front.Cluster.Map()
@@ -76,7 +78,7 @@ func (p *Pipeline) sendWrites(calls []*call) {
 	taken := false
 	if p.movesInWaves() {
 		p.readsInWaves = recentBatches
-		p.wave, taken = p.front.waves.Add(step{calls: calls}, true)
+		taken = p.front.waves.Add(&p.wave, step{calls: calls}, true)
 	}
 	if !taken {
 		p.front.sendCalls(calls)
@@ -87,7 +89,7 @@ func (p *Pipeline) sendWrites(calls []*call) {
 func (p *Pipeline) sendReads(b *readbatch.Batch) {
 	taken := false
 	if p.readsInWaves > 0 && b.AsksOthers() && p.movesInWaves() {
-		p.wave, taken = p.front.waves.Add(step{reads: b}, false)
+		taken = p.front.waves.Add(&p.wave, step{reads: b}, false)
 	}
 	if !taken {
 		p.front.ReadBatches.Send(b)
