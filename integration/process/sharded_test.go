@@ -77,7 +77,7 @@ func TestPipelinesKeepTheirOrderOnSixNodes(t *testing.T) {
 	}
 	harm("in a mix of releases")
 	upgrade([]*livecluster.Node{c.Nodes[1], c.Nodes[3], c.Nodes[5]})
-	suite.Eventually(t, "the cluster is upgraded", func() error { return runOld(c, current, "cluster", "upgrade") })
+	suite.Eventually(t, "the cluster is upgraded", func() error { return runOld(c, current, "cluster", "upgrade", "--maxmemory-policy", "noeviction") })
 	harm("while the groups move to copysets")
 	stop()
 	load.Check()
