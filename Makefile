@@ -145,7 +145,7 @@ demo-jobs: ## run job queues while nodes are killed
 	@cd integration/redisclients && go test -count=1 -timeout 0 -run '^TestNoJobIsLost$$' -jobs $(JOBS) -kills 10 -wait
 
 # bench measures clusters of three nodes on this machine, and prints Markdown tables. integration/peers/README.md explains the rows and options.
-ROWS ?= commands,reads,production,mixed,distance,overload,goclient,bullmq,memory,growth,restart,failover
+ROWS ?= commands,reads,production,mixed,distance,overload,goclient,bullmq,memory,growth,restart,failover,sweep
 RUNS ?= 3
 TIME ?= 4s
 ENTRIES ?= 1000000

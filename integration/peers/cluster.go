@@ -37,6 +37,7 @@ type cluster struct {
 	loader   string   // the tool that puts load on it
 	loadArgs []string // that always go to the loader
 	leader   int      // index of the node that leads the most groups, or of the primary
+	members  []member // of Ringraft, as it was formed
 	peers    string   // of Ringraft: where its first nodes listen for one that joins
 	wire     *wire    // between the nodes; nil where they are all on loopback
 	larger   *cluster // runs beside this one with ten times its keys, in the row growth

@@ -109,7 +109,7 @@ func (l *lab) form(ctx context.Context, groups int, members []member, flags ...s
 		natives = append(natives, m.native)
 		init = append(init, fmt.Sprintf("n%d=%s", i+1, advertised[i]))
 	}
-	c := &cluster{lab: l, loader: ringraft, loadArgs: []string{"bench", "--endpoints", strings.Join(natives, ",")}}
+	c := &cluster{lab: l, members: members, loader: ringraft, loadArgs: []string{"bench", "--endpoints", strings.Join(natives, ",")}}
 	c.peers = members[0].peer + "," + members[len(members)/2].peer
 	for i, m := range members {
 		id := "n" + strconv.Itoa(i+1)

@@ -30,13 +30,14 @@ const (
 	rowLarge      = "large"
 	rowSharded    = "sharded"
 	rowLatency    = "latency"
+	rowSweep      = "sweep"
 )
 
 func rowNames() []string { return distinct(scenarios(), func(s scenario) string { return s.row }) }
 
 // startsOnce reports whether a row takes too long to be part of every run.
 func startsOnce(row string) bool {
-	return slices.Contains([]string{rowOverload, rowMemory, rowGrowth, rowRestart, rowFailover, rowLarge}, row)
+	return slices.Contains([]string{rowOverload, rowMemory, rowGrowth, rowRestart, rowFailover, rowLarge, rowSweep}, row)
 }
 
 // needsQuietDisk reports whether a single stall of the disk would change a row's figures.
@@ -168,7 +169,7 @@ func scenarios() []scenario {
 		{rowLarge, ringraft, startLarge, largeState()},
 		{rowLarge, standalone, startLarge, largeState()},
 		{rowLarge, redis, startReplicated, largeState()},
-	}, slices.Concat(scaleScenarios(), shardedScenarios())...)
+	}, slices.Concat(scaleScenarios(), shardedScenarios(), sweepScenarios())...)
 }
 
 func writers() []measure { return []measure{loaded("256 writers", "--op", "set", "--clients", "256")} }
