@@ -88,7 +88,11 @@ func (r *remembered) once(m measure) measure {
 }
 
 func startAllPorts(ctx context.Context, l *lab) (*cluster, error) {
-	members, err := newMembers(launcher.Localhost, 3, "--resp", "--resp-cluster", "--http", "--admin")
+	ports := []string{"--resp", "--resp-cluster", "--http"}
+	if l.profiles != "" {
+		ports = append(ports, "--admin")
+	}
+	members, err := newMembers(launcher.Localhost, 3, ports...)
 	if err != nil {
 		return nil, err
 	}
