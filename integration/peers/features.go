@@ -36,13 +36,14 @@ type input struct {
 	number int
 }
 
-// sweepKeys is how many strings are stored. They have one tag, so that the cluster port takes several at once.
-const sweepKeys = 700
+// sweepKeys is how many strings are used. They have one tag, so that the cluster port takes several at once.
+const sweepKeys = 12_000
 
 func stringKey(i int) string { return "{k}" + strconv.Itoa(i%sweepKeys) }
 
 func (in input) key() string { return stringKey(in.number) }
 
+// keys returns those of a call that has many. Callers at the same time share none.
 func (in input) keys() (keys []string) {
 	for i := range in.batch {
 		keys = append(keys, stringKey(in.number*in.batch+i))
@@ -190,8 +191,13 @@ func batchFeatures() []feature {
 			return []string{"txn", "-"}, string(document)
 		},
 	}, {
-		name:  "scan",
-		data:  storedStrings(size.short),
+		name: "scan",
+		data: func(s size) (commands [][]string) {
+			for i := range sweepKeys {
+				commands = append(commands, []string{"SET", "key:" + strconv.Itoa(i), s.short()})
+			}
+			return commands
+		},
 		redis: func(in input) [][]string { return words("SCAN", "0", "COUNT", strconv.Itoa(in.batch)) },
 		http: func(send httpCall, in input) error {
 			return send(http.MethodGet, "/-/scan?limit="+strconv.Itoa(in.batch), nil, nil)

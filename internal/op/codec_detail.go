@@ -9,10 +9,16 @@ import (
 // EncodeDetail returns v in MessagePack.
 func EncodeDetail(v any) []byte {
 	var b []byte
-	h := detailHandle()
-	codec.NewEncoderBytes(&b, h).MustEncode(v)
+	encoder := detailEncoders.Get().(*codec.Encoder)
+	encoder.ResetBytes(&b)
+	encoder.MustEncode(v)
+	encoder.ResetBytes(new([]byte{})) // it must not keep a large document
+	detailEncoders.Put(encoder)
 	return b
 }
+
+// detailEncoders are reused, because each HTTP answer encodes a session token.
+var detailEncoders = sync.Pool{New: func() any { return codec.NewEncoderBytes(new([]byte), detailHandle()) }}
 
 // DecodeDetail fills v, a pointer, from the MessagePack document b.
 func DecodeDetail(b []byte, v any) error {

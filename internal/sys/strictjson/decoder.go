@@ -88,7 +88,9 @@ func (d *decoder) scalar(is kind, v reflect.Value, form string) error {
 
 // object reads the fields of an object into those of a structure.
 func (d *decoder) object(v reflect.Value) error {
-	var seen []string
+	fields := fieldsOf(v.Type())
+	var few [8]*field
+	seen := few[:0]
 	return d.each('}', func() error {
 		if kindOf(d.peek()) != text {
 			return d.syntaxError()
@@ -97,22 +99,21 @@ func (d *decoder) object(v reflect.Value) error {
 		if err != nil {
 			return err
 		}
-		field, tag, known := fieldOf(v, string(b))
-		name := nameOf(tag)
+		f := named(fields, string(b))
 		switch {
-		case !known:
-			return &FieldError{fmt.Sprintf("%.64s", b), "is unknown; the fields are " + strings.Join(names(v.Type()), ", ")}
-		case slices.Contains(seen, name):
-			return &FieldError{name, "is given twice"}
+		case f == nil:
+			return &FieldError{fmt.Sprintf("%.64s", b), "is unknown; the fields are " + strings.Join(names(fields), ", ")}
+		case slices.Contains(seen, f):
+			return &FieldError{f.name, "is given twice"}
 		case d.peek() != ':':
 			return d.syntaxError()
 		}
-		seen = append(seen, name)
+		seen = append(seen, f)
 		d.at++
-		if d.inFile && tag.Get("null") == "refused" && kindOf(d.peek()) == null {
-			return within(name, d.refuseNull("is null; give it a value, or leave it out"))
+		if d.inFile && f.refusesNull && kindOf(d.peek()) == null {
+			return within(f.name, d.refuseNull("is null; give it a value, or leave it out"))
 		}
-		return within(name, d.value(field, tag.Get("form")))
+		return within(f.name, d.value(v.FieldByIndex(f.index), f.form))
 	})
 }
 
@@ -127,12 +128,18 @@ func (d *decoder) list(v reflect.Value) error {
 		}
 		v.Grow(1)
 		v.SetLen(i + 1)
-		place := "[" + strconv.Itoa(i) + "]"
-		if kindOf(d.peek()) == null {
-			return within(place, d.refuseNull("is null; it must be "+formOf(v.Index(i), "")))
+		if err := d.element(v.Index(i)); err != nil {
+			return within("["+strconv.Itoa(i)+"]", err)
 		}
-		return within(place, d.value(v.Index(i), ""))
+		return nil
 	})
+}
+
+func (d *decoder) element(v reflect.Value) error {
+	if kindOf(d.peek()) == null {
+		return d.refuseNull("is null; it must be " + formOf(v, ""))
+	}
+	return d.value(v, "")
 }
 
 // refuseNull reports the null that follows.

@@ -3,7 +3,6 @@ package strictjson
 import (
 	"encoding"
 	"reflect"
-	"strings"
 )
 
 // kind is what a JSON value is, in words for people.
@@ -77,33 +76,4 @@ func formOf(v reflect.Value, form string) string {
 		return "a whole number from -2^63 to 2^63-1"
 	}
 	return string(kindFor(v))
-}
-
-// fieldOf returns the field of a structure, or of one embedded in it, that has a name in JSON. Letter case does not count.
-func fieldOf(v reflect.Value, name string) (field reflect.Value, tag reflect.StructTag, known bool) {
-	for i := range v.NumField() {
-		f := v.Type().Field(i)
-		if f.Anonymous {
-			if field, tag, known = fieldOf(v.Field(i), name); known {
-				return field, tag, true
-			}
-		} else if strings.EqualFold(nameOf(f.Tag), name) {
-			return v.Field(i), f.Tag, true
-		}
-	}
-	return reflect.Value{}, "", false
-}
-
-func names(t reflect.Type) (all []string) {
-	for _, f := range reflect.VisibleFields(t) {
-		if !f.Anonymous {
-			all = append(all, nameOf(f.Tag))
-		}
-	}
-	return all
-}
-
-func nameOf(tag reflect.StructTag) string {
-	name, _, _ := strings.Cut(tag.Get("json"), ",")
-	return name
 }
