@@ -9,16 +9,10 @@ import (
 // EncodeDetail returns v in MessagePack.
 func EncodeDetail(v any) []byte {
 	var b []byte
-	encoder := detailEncoders.Get().(*codec.Encoder)
-	encoder.ResetBytes(&b)
-	encoder.MustEncode(v)
-	encoder.ResetBytes(new([]byte{})) // it must not keep a large document
-	detailEncoders.Put(encoder)
+	h := detailHandle()
+	codec.NewEncoderBytes(&b, h).MustEncode(v)
 	return b
 }
-
-// detailEncoders are reused, because each HTTP answer encodes a session token.
-var detailEncoders = sync.Pool{New: func() any { return codec.NewEncoderBytes(new([]byte), detailHandle()) }}
 
 // DecodeDetail fills v, a pointer, from the MessagePack document b.
 func DecodeDetail(b []byte, v any) error {
