@@ -98,6 +98,30 @@ func TestSimLeadersSpreadOnlyWhileTheirNodeLacksProcessors(t *testing.T) {
 	})
 }
 
+func TestSimBothOtherMembersSendTheReplicasOfALostFollower(t *testing.T) {
+	t.Parallel()
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		c := simcluster.NewUnformed(t, 6, 12)
+		c.Form()
+		c.WriteKeys(100)
+		set := c.ClusterMap().Groups[0].Warm()
+		c.Halt(set[2])
+		c.SetNode(set[2], "lost")
+		sendTogether := func() bool {
+			senders := map[string]bool{}
+			for _, g := range c.ClusterMap().Groups {
+				if g.Change != nil && g.Change.Drop != nil && g.Change.Drop.Node == set[2] {
+					senders[c.Leader(g.ID)] = true
+				}
+			}
+			return senders[set[0]] && senders[set[1]]
+		}
+		if !suite.ComesTrue(30*time.Second, sendTogether) {
+			t.Errorf("%s and %s have not sent at the same time", set[0], set[1])
+		}
+	})
+}
+
 // highestRate returns the writes per second of six nodes with a processor each. A write costs its leader 10 ms, and an entry each replica
 // 1 ms. Such long times keep the simulation small.
 func highestRate(t *testing.T, prepare func(*simcluster.Cluster)) (rate float64) {

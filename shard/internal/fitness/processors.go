@@ -41,10 +41,11 @@ type ProcessorConfig struct {
 // processorWatch judges the load of a node. One goroutine calls check, and any may call the other methods.
 type processorWatch struct {
 	ProcessorConfig
-	ranking func() Ranking
-	finding finding
-	percent atomic.Int32 // the mean of samples
-	spare   atomic.Bool  // by the last sample
+	ranking  func() Ranking
+	isMaster func() bool // it then leads all groups that it holds, whatever its load
+	finding  finding
+	percent  atomic.Int32 // the mean of samples
+	spare    atomic.Bool  // by the last sample
 
 	samples []float64 // the oldest first; check owns them
 }
@@ -72,7 +73,7 @@ func (w *processorWatch) check(ctx context.Context) {
 
 func (w *processorWatch) compare(ctx context.Context, own float64) {
 	successors := w.ranking().spreadTargets()
-	if len(successors) == 0 {
+	if len(successors) == 0 || w.isMaster() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)

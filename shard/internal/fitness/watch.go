@@ -64,6 +64,7 @@ func New(cfg Config) *Watch {
 	}
 	w.links.mayLead = w.mayLead
 	w.processors.ranking = w.Ranking
+	w.processors.isMaster = func() bool { return cfg.Master() == cfg.Self }
 	return w
 }
 
