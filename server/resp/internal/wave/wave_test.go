@@ -1,6 +1,7 @@
 package wave
 
 import (
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -97,8 +98,9 @@ func TestManyPipelinesWriteTogether(t *testing.T) {
 			r.step(who, false, commit/5)
 			time.Sleep(time.Duration(who) * commit / 100)
 		})
-		if len(r.sizes) > 130 {
-			t.Errorf("5,000 writes have taken %d waves: %v", len(r.sizes), r.sizes)
+		first := slices.Sorted(slices.Values(r.sizes[:100])) // later, only the pipelines are left that have missed some waves
+		if first[10] < 40 {
+			t.Errorf("the waves of 50 pipelines have %v writes", r.sizes)
 		}
 	})
 }
