@@ -55,10 +55,11 @@ func TestPipelinesKeepTheirOrderOnSixNodes(t *testing.T) {
 			waitCaughtUpUnderLoad(c)
 		}
 	}
-	upgrade([]*livecluster.Node{c.Nodes[0], c.Nodes[2], c.Nodes[4]})
+	first := []*livecluster.Node{c.Nodes[0], c.Nodes[2], c.Nodes[4]}
+	upgrade(first)
 	entry := c.Nodes[0]
 	load := redisload.NewCounters(t, "counter")
-	stop := load.Begin(time.Millisecond, dialOneOf(entry), dialOneOf(c.Nodes...))
+	stop := load.Begin(time.Millisecond, dialOneOf(entry), dialOneOf(first...)) // release 1.5 keeps no order among the reads of a pipeline
 	defer stop()
 	harm := func(when string) {
 		groups := c.ClusterMap().Groups
