@@ -59,7 +59,7 @@ func (n *Node) openFronts() error {
 		{"Sentinel", func(l net.Listener) (front, error) { return n.openSentinel(l), nil }},
 		{"HTTP", func(l net.Listener) (front, error) {
 			api, err := httpapi.NewServer(httpapi.Config{
-				Listener: l, Cluster: n.caller, Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.Shutdown().MayStop, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Origins: n.cfg.HTTPOrigins, Hosts: n.cfg.knownHosts(),
+				Listener: l, Cluster: n.caller, Replicas: n.shard.Front(), Ready: n.shard.Ready, Shortage: n.shard.Shortage, MayStop: n.shard.Shutdown().MayStop, Users: n.shard.Users(), Logger: n.log, Memory: n.memory, Places: n.places, Requests: n.requests, Held: n.held, Origins: n.cfg.HTTPOrigins, Hosts: n.cfg.knownHosts(),
 			})
 			n.counted["http"] = api
 			return api, err

@@ -174,6 +174,14 @@ func (p *Places) Take(pool Pool) bool {
 	return false
 }
 
+// Replace takes a place although the pool is full. The caller ends another connection, which frees one.
+func (p *Places) Replace(pool Pool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.taken[pool]++
+	p.reportExtraLocked()
+}
+
 // Leave frees a place.
 func (p *Places) Leave(pool Pool) {
 	p.mu.Lock()

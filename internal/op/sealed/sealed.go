@@ -13,10 +13,12 @@ import (
 
 // Seal returns v as text that starts with kind. The rest is URL-safe base64 of a MessagePack
 // document and its CRC-32, big-endian.
-func Seal(kind string, v any) string {
-	b := op.EncodeDetail(v)
+func Seal(kind string, v any) string { return sealDocument(kind, op.EncodeDetail(v)) }
+
+func sealDocument(kind string, b []byte) string {
 	b = binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
-	return kind + base64.RawURLEncoding.EncodeToString(b)
+	text := append(make([]byte, 0, 2*usualDocument), kind...)
+	return string(base64.RawURLEncoding.AppendEncode(text, b))
 }
 
 // Unseal fills v, a pointer, from the text of Seal, which may have at most limit bytes. Errors name

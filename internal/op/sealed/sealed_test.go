@@ -40,3 +40,14 @@ func FuzzParseToken(f *testing.F) {
 		}
 	})
 }
+
+func TestTokenHasTheDocumentOfItsType(t *testing.T) {
+	t.Parallel()
+	token := sealed.Token{Cluster: "c"}
+	for group := range uint64(40) {
+		token.Seen = append(token.Seen, op.GroupIndex{Group: group * 9, Index: 1 << group})
+		if got, want := token.String(), sealed.Seal(sealed.TokenPrefix, token); got != want {
+			t.Fatalf("%+v is %s, want %s", token, got, want)
+		}
+	}
+}

@@ -169,7 +169,9 @@ func brief(profile http.HandlerFunc) http.HandlerFunc {
 // knownAs refuses requests of web pages that have made their own name point to the node.
 func knownAs(names httpserver.Names, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
-		if host, ok := names.Admits(r); !ok {
+		local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+		host, ok := names.Admits(r.Host, local)
+		if !ok {
 			http.Error(out, fmt.Sprintf("this node is not known as %.64q; call it by its address, or add the name to --http-hosts", host), http.StatusMisdirectedRequest)
 			return
 		}

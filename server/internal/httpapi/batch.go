@@ -71,7 +71,7 @@ func (c *call) getMany(doc keysDocument) (answer, *problem) {
 	}
 	items := make([]itemDocument, len(keys))
 	size := 0
-	c.server.cfg.Cluster.DoMany(c.ctx, caller.Many{
+	c.server.cfg.Cluster.DoMany(c.context(), caller.Many{
 		Pairs: pairs, Parallel: maxParallel, Options: c.reads,
 		Op: func(batch []op.Pair) op.Op { return op.MGet{Keys: caller.Keys(batch)} },
 		Done: func(batch []int, res *op.Result) bool {

@@ -87,7 +87,7 @@ func (c *call) readBody() ([]byte, *problem) {
 		size = int(length) + 1 // one more byte, to notice the end
 	}
 	b := make([]byte, 0, size)
-	body := http.MaxBytesReader(c.out, c.request.Body, limit)
+	body := http.MaxBytesReader(nil, c.request.Body, limit)
 	for {
 		if len(b) == cap(b) {
 			size = 2 * cap(b)

@@ -7,11 +7,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
+	"sync"
 	"time"
 
-	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/op"
 	"github.com/ringraft/ringraft/transport/caller"
@@ -19,15 +18,18 @@ import (
 
 // A request's way through this front:
 //
-//	ServeHTTP ─▶ route: resource and action ─▶ hosts, origins ─▶ prepare, takeBody ─▶ action.serve ─▶ write
+//	client.serve ─▶ route: resource and action ─▶ hosts, origins ─▶ prepare, takeBody ─▶ action.serve ─▶ answer
 
 // call is one request to this front.
 type call struct {
 	server  *Server
 	client  *client
 	request *http.Request
-	out     http.ResponseWriter
-	ctx     context.Context // ends with the time limit for the cluster's answer
+	begun   time.Time // when its head was there
+
+	contextOnce sync.Once
+	ctx         context.Context // see the method context
+	cancel      context.CancelFunc
 
 	resource *resource
 	action   *action
@@ -45,60 +47,24 @@ type call struct {
 	arrived      time.Time     // when all of the request was there
 	size         int           // bytes of memory that count for the client
 	shortage     error         // why hold has failed last; nil if the account has ended instead
+	items        [2]op.Item    // memory for readHere
 	encoded      int           // estimated size of the read values in JSON
 }
 
-// answer is the answer to a request. Its body is a JSON document, or bytes, or empty.
-type answer struct {
-	status  int
-	version uint64        // version of the record for the ETag, or 0
-	ttl     time.Duration // time to live of the record, or 0
-	varies  bool          // the body depends on the Accept header
-	media   string        // of body; "" is JSON
-	body    []byte
-	allow   string // the allowed methods
-	sent    bool   // the action has written it already
-}
-
-func (s *Server) ServeHTTP(out http.ResponseWriter, r *http.Request) {
-	c := &call{server: s, client: r.Context().Value(clientKey{}).(*client), request: r, out: out}
-	c.hold(headCost * c.client.beginServing())
-	begun := time.Now()
+// run serves the request, and answers it.
+func (c *call) run() {
 	ans, p := c.serve()
-	c.count(time.Since(begun), p)
 	c.body = nil
 	c.holdAnswer(len(ans.body))
-	c.client.enter(answering)
-	h := out.Header()
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Content-Security-Policy", "sandbox") // a stored page must not act as the origin of the API
-	if c.mustClose() {
-		h.Set("Connection", "close")
-	}
-	if !c.seen.Empty() {
-		h.Set(sessionHeader, c.seen.Token(c.server.cfg.Cluster.Cluster()))
-	}
-	if c.stale != nil && c.stale() {
-		h.Set(staleHeader, "true")
-	}
-	if c.once != nil && c.once.replayed {
-		h.Set(replayedHeader, "true")
-	}
-	if p != nil {
-		c.writeProblem(p)
-		return
-	}
-	if !ans.sent {
-		c.write(ans)
-	}
+	c.answer(ans, p)
 }
 
 // count counts a request that was served. p is its error, or nil. It fails if the client is not to blame.
-func (c *call) count(took time.Duration, p *problem) {
+func (c *call) count(now time.Time, p *problem) {
 	if c.action == nil {
 		return
 	}
-	c.action.usage.Add(took)
+	c.action.usage.Add(now.Sub(c.begun))
 	if p != nil && p.status >= http.StatusInternalServerError {
 		c.action.usage.Failed.Add(1)
 	}
@@ -106,10 +72,10 @@ func (c *call) count(took time.Duration, p *problem) {
 		return
 	}
 	c.sample()
-	if took := time.Since(c.arrived); c.server.cfg.Requests.Wants(took) {
+	if took := now.Sub(c.arrived); c.server.cfg.Requests.Wants(took) {
 		log, apply := c.seen.Spent()
 		c.server.cfg.Requests.Add(reqlog.Request{
-			Front: "http", Words: reqlog.Shorten(c.action.id, c.key), Client: c.request.RemoteAddr, Took: took, Log: log, Apply: apply,
+			Front: "http", Words: reqlog.Shorten(c.action.id, c.key), Client: c.client.from.Address, Took: took, Log: log, Apply: apply,
 			Keys: reqlog.FirstKeys(c.key),
 		})
 	}
@@ -126,14 +92,6 @@ func (c *call) sample() {
 	}
 }
 
-// mustClose reports whether to close the connection after this answer. HTTP/1.0 has no
-// Transfer-Encoding. If such a request has one, it may also have a Content-Length, which net/http
-// does not show. A proxy may have used that length. Then the rest of the body would look like a
-// request that the proxy never saw (RFC 9112, 6.1 and 11.2).
-func (c *call) mustClose() bool {
-	return len(c.request.TransferEncoding) > 0 || !c.request.ProtoAtLeast(1, 1) || c.client.account.Ended()
-}
-
 func (c *call) serve() (answer, *problem) {
 	if c.request.Method == http.MethodOptions && c.request.RequestURI == "*" {
 		return answer{status: http.StatusNoContent}, nil // OPTIONS for the whole server
@@ -141,10 +99,10 @@ func (c *call) serve() (answer, *problem) {
 	if p := c.route(); p != nil {
 		return answer{}, p
 	}
-	if p := c.server.hosts.admit(c.request); p != nil {
+	if p := c.admitHost(); p != nil {
 		return answer{}, p
 	}
-	if p := c.server.origins.admit(c.out.Header(), c.request); p != nil {
+	if p := c.server.origins.admit(c.client.wire, c.request); p != nil {
 		return answer{}, p
 	}
 	if c.action == nil {
@@ -174,27 +132,11 @@ const mebibyteTime = time.Second
 
 // serveInCluster serves a complete request, unless too many are being served.
 func (c *call) serveInCluster() (answer, *problem) {
-	limit := c.server.cfg.RequestTimeout
-	switch {
-	case c.action.waits:
-		limit = streamTime
-	case c.action.large:
-		limit += time.Duration(len(c.body)>>20) * mebibyteTime
-	}
-	if limit != c.server.cfg.RequestTimeout {
-		// The server's own deadline would come too early. An error shows at the next write.
-		_ = http.NewResponseController(c.out).SetWriteDeadline(time.Now().Add(limit + c.server.cfg.WriteTimeout))
-	}
 	if p := c.move(c.server.slots); p != nil {
 		return answer{}, p
 	}
 	defer func() { <-c.place }()
-	var cancel context.CancelFunc
-	c.ctx, cancel = context.WithTimeout(origin.With(c.request.Context(), c.client.origin), limit)
-	if c.reads.Level == op.Available {
-		c.ctx, c.stale = caller.TrackStale(c.ctx)
-	}
-	defer cancel()
+	defer c.endContext()
 	p := c.readFence()
 	if p != nil {
 		return answer{}, p
@@ -206,6 +148,35 @@ func (c *call) serveInCluster() (answer, *problem) {
 		return c.serveOnce()
 	}
 	return c.action.serve(c)
+}
+
+// context ends with the connection, or with the time limit for the cluster's answer. It is made on first use, which most reads never have.
+func (c *call) context() context.Context {
+	c.contextOnce.Do(func() {
+		c.ctx, c.cancel = context.WithDeadline(c.client.ctx, c.arrived.Add(c.timeLimit()))
+		if c.reads.Level == op.Available {
+			c.ctx, c.stale = caller.TrackStale(c.ctx)
+		}
+		c.client.wire.Watch()
+	})
+	return c.ctx
+}
+
+func (c *call) endContext() {
+	if c.cancel != nil {
+		c.cancel()
+		c.client.wire.Unwatch()
+	}
+}
+
+func (c *call) timeLimit() time.Duration {
+	switch {
+	case c.action.waits:
+		return streamTime
+	case c.action.large:
+		return c.server.cfg.RequestTimeout + time.Duration(len(c.body)>>20)*mebibyteTime
+	}
+	return c.server.cfg.RequestTimeout
 }
 
 // move takes a place for the request, and leaves the one that it had.
@@ -232,7 +203,10 @@ func (c *call) route() *problem {
 	if err != nil {
 		return badRequest("path", "%v", err)
 	}
-	if c.query, err = url.ParseQuery(query); err != nil {
+	if query != "" {
+		c.query, err = url.ParseQuery(query)
+	}
+	if err != nil {
 		return badRequest("query", "%v", err)
 	}
 	r, key := find(c.server.resources, decoded)
@@ -299,55 +273,7 @@ func (c *call) prepare() (p *problem) {
 
 // do executes an operation, and notes which state its answer shows.
 func (c *call) do(o op.Op) op.Result {
-	return c.server.cfg.Cluster.Do(c.ctx, o, c.reads.At(op.Linearizable))
-}
-
-func (c *call) write(a answer) {
-	h := c.out.Header()
-	if a.version != 0 {
-		h.Set("ETag", etagOf(a.version))
-		h.Set("Cache-Control", "no-cache") // browsers may store it, but must ask each time
-	}
-	if a.ttl != 0 {
-		h.Set("Ringraft-Ttl", a.ttl.String())
-	}
-	if a.varies {
-		h.Add("Vary", "Accept")
-	}
-	if a.allow != "" {
-		h.Set("Allow", a.allow)
-	}
-	if a.status == http.StatusNoContent || a.status == http.StatusNotModified {
-		c.out.WriteHeader(a.status)
-		return
-	}
-	c.writeBody(a.status, cmp.Or(a.media, jsonType), a.body)
-}
-
-func (c *call) writeProblem(p *problem) {
-	h := c.out.Header()
-	if p.later || p.retry > 0 {
-		h.Set("Retry-After", strconv.Itoa(max(1, int((p.retry+time.Second-1)/time.Second))))
-	}
-	if p.allow != "" {
-		h.Set("Allow", p.allow)
-	}
-	if p.status == http.StatusUnauthorized {
-		h.Set("WWW-Authenticate", `Basic realm="ringraft", charset="UTF-8"`)
-	}
-	if p.etag != "" {
-		h.Set("ETag", p.etag)
-	}
-	c.writeBody(p.status, problemType, p.body())
-}
-
-// writeBody writes an answer. For HEAD, net/http omits the body.
-func (c *call) writeBody(status int, media string, body []byte) {
-	h := c.out.Header()
-	h.Set("Content-Type", media)
-	h.Set("Content-Length", strconv.Itoa(len(body)))
-	c.out.WriteHeader(status)
-	_, _ = c.out.Write(body) // if it fails, the client is gone
+	return c.server.cfg.Cluster.Do(c.context(), o, c.reads.At(op.Linearizable))
 }
 
 func (c *call) limits() op.Limits { return c.server.cfg.Cluster.Map().Limits() }

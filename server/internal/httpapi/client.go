@@ -1,24 +1,26 @@
 package httpapi
 
 import (
+	"context"
+	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
-	"slices"
+	"runtime/debug"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"github.com/ringraft/ringraft/internal/auth/access"
 	"github.com/ringraft/ringraft/internal/memory/budget"
+	"github.com/ringraft/ringraft/internal/net/http1"
 	"github.com/ringraft/ringraft/internal/net/origin"
 	"github.com/ringraft/ringraft/internal/net/reqlog"
 	"github.com/ringraft/ringraft/internal/net/stream"
+	"github.com/ringraft/ringraft/transport/certs"
 )
 
 const (
-	// clientCost is the minimum memory of a connection, in bytes: a goroutine and the buffers of
-	// net/http.
+	// clientCost is the minimum memory of a connection, in bytes: a goroutine and its buffers.
 	clientCost = 32 << 10
 	// headCost is the memory for headers, as a multiple of their bytes.
 	headCost = 3
@@ -42,158 +44,161 @@ const (
 	streaming              // changes are being sent as they happen
 )
 
-// clientKey is the key of the client in the context of its requests.
-type clientKey struct{}
-
 // client is a connection to this front. It can be closed at any time. What the client is told
 // depends on the stage.
 type client struct {
-	net.Conn
-	origin  *origin.Conn
+	server  *Server
+	socket  *socket
 	account *budget.Account
-	over    chan struct{}  // closed by end
-	held    budget.Part    // by the request, for the goroutine that serves it
-	head    head           // likewise
-	samples reqlog.Samples // likewise
+	over    chan struct{}   // closed by end
+	ctx     context.Context // ends with the connection, and has its origin
+	cancel  context.CancelFunc
 
-	writing atomic.Bool
+	// Only the goroutine that serves the connection uses these.
+	wire      *http1.Conn
+	held      budget.Part // by the request
+	samples   reqlog.Samples
+	from      access.Origin // known from the first request on
+	knownHost string        // the last header Host that was admitted
+	lookups   lookups
 
-	// counting guards head and held until a request is served. net/http reads ahead on another goroutine, and starts that before the handler.
-	counting sync.Mutex
-
-	mu    sync.Mutex
-	stage stage
-	since time.Time // start of the stage
-	last  bool      // the answer that is being sent is the last one
+	mu       sync.Mutex
+	stage    stage
+	since    time.Time // start of the stage
+	last     bool      // the answer that is being sent is the last one
+	draining bool
 }
 
-func newClient(conn net.Conn, memory *budget.Budget, samples reqlog.Samples) *client {
-	c := &client{Conn: conn, over: make(chan struct{}), since: time.Now(), samples: samples}
-	c.origin = origin.NewConn(stream.NewSocket(conn))
-	c.account = memory.Open(c.end)
+func newClient(s *Server, conn net.Conn) *client {
+	cfg := &s.cfg
+	c := &client{server: s, over: make(chan struct{}), since: time.Now(), samples: cfg.Requests.Samples()}
+	c.socket = newSocket(conn, cfg.WriteTimeout)
+	c.ctx, c.cancel = context.WithCancel(origin.With(context.Background(), c.socket.origin))
+	c.account = cfg.Memory.Open(c.end)
 	c.account.Watch(c.activity)
 	c.account.Add(clientCost)
+	c.socket.account = c.account
 	c.held.Account = c.account
+	c.wire = http1.NewConn(c.socket, http1.Config{
+		MaxHead:       maxHeader,
+		MaxLines:      maxLines,
+		HeaderTimeout: cfg.HeaderTimeout,
+		BodyTimeout:   cfg.BodyTimeout,
+		IdleTimeout:   cfg.IdleTimeout,
+		HeadGrew:      func(bytes int) { c.held.Set(headCost * bytes) },
+		Gone:          c.cancel,
+	})
 	return c
 }
 
-// enter begins a stage. If the client must go, its last answer gets a short time to be sent.
-func (c *client) enter(s stage) {
+// Run implements stream.Served.
+func (c *client) Run() {
+	defer c.server.clients.remove(c)
+	defer c.account.Close()
+	defer c.Close()
+	defer c.survivePanic()
+	more := true
+	for more {
+		more = c.serveNext()
+	}
+}
+
+// survivePanic keeps the fault of one request from ending the node.
+func (c *client) survivePanic() {
+	cause := recover()
+	if cause != nil {
+		c.server.cfg.Logger.Error("an HTTP request has caused a panic", "err", fmt.Sprintf("%v\n%s", cause, debug.Stack()))
+	}
+}
+
+// serveNext waits for a request, and answers it.
+func (c *client) serveNext() (more bool) {
+	err := c.wire.AwaitRequest(c.since)
+	if err != nil {
+		return false
+	}
+	c.enter(heading)
+	request, headBytes, err := c.wire.ReadRequest()
+	refusal, refused := errors.AsType[*http1.Refusal](err)
+	switch {
+	case refused:
+		(&call{server: c.server, client: c}).answer(answer{}, problemOf(refusal))
+	case err != nil:
+		return false
+	default:
+		c.serve(request, headBytes)
+	}
+	c.held.Set(0)
+	c.enter(idle)
+	if c.wire.Reusable() && !c.isEnding() {
+		return true
+	}
+	if c.wire.HasUnread() {
+		stream.Linger(c.socket.Conn, stream.LingerTimeout)
+	}
+	return false
+}
+
+func (c *client) serve(request *http.Request, headBytes int) {
+	if c.from.Address == "" { // the handshake of TLS is done now
+		c.from = certs.OriginOf(c.socket.Conn)
+	}
+	begun := c.enter(serving)
+	if c.ctx.Err() != nil { // closed while the request arrived, so no answer could leave
+		return
+	}
+	call := &call{server: c.server, client: c, request: request, begun: begun}
+	call.hold(headCost * headBytes)
+	call.run()
+}
+
+// enter begins a stage, and returns the time. If the client must go, its last answer gets a short time to be sent.
+func (c *client) enter(s stage) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stage, c.since = s, time.Now()
+	c.stage = s
+	c.since = time.Now()
 	if s == idle {
-		c.origin.NoteAnswered()
+		c.socket.origin.NoteAnswered()
 	}
 	if s == answering && c.account.Ended() {
 		c.last = true
-		_ = c.SetWriteDeadline(c.since.Add(stream.LingerTimeout))
+		c.socket.writeTimeout = stream.LingerTimeout
 	}
+	return c.since
 }
 
-// Read counts the memory of a request's headers while they arrive, and refuses headers that are too
-// long.
-func (c *client) Read(p []byte) (int, error) {
-	n, err := c.origin.Read(p)
-	c.account.Progress(n)
-	c.counting.Lock()
-	defer c.counting.Unlock()
-	if n > 0 && c.inHead() {
-		c.head.add(p[:n])
-		c.held.Set(headCost * c.head.bytes)
-		if why := c.head.excess(); why != "" {
-			sendProblem(c.Conn, &problem{status: http.StatusRequestHeaderFieldsTooLarge, kind: "too-large", detail: why})
-			stream.Linger(c.Conn, stream.LingerTimeout) // the client is still sending, and a reset would take the answer from it
-			_ = c.Conn.Close()
-			return 0, io.EOF
-		}
-	}
-	return n, err
-}
-
-// beginServing ends the headers of a request, and returns how many bytes they have.
-func (c *client) beginServing() int {
-	c.counting.Lock()
-	defer c.counting.Unlock()
-	c.enter(serving)
-	return c.head.bytes
-}
-
-// inHead reports whether the bytes that have just arrived belong to headers. The first bytes after
-// a request begin new headers.
-func (c *client) inHead() bool {
+// isEnding reports whether the connection takes no further request.
+func (c *client) isEnding() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.draining || c.account.Ended() || c.ctx.Err() != nil
+}
+
+// Drain implements stream.Served.
+func (c *client) Drain() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.draining = true
 	if c.stage == idle {
-		c.stage, c.since, c.head = heading, time.Now(), head{}
-	}
-	return c.stage == heading
-}
-
-// head counts the request line and headers that have arrived.
-type head struct {
-	bytes int // may include the first bytes of the body
-	own   int // bytes without those
-	lines int
-	line  int  // bytes in the last line
-	whole bool // the headers are complete
-}
-
-func (h *head) add(b []byte) {
-	h.bytes += len(b)
-	for _, c := range b {
-		if h.whole {
-			return
-		}
-		h.own++
-		switch {
-		case c == '\n' && h.line > 0:
-			h.lines, h.line = h.lines+1, 0
-		case c == '\n':
-			h.whole = h.lines > 0 // empty lines before a request are ignored
-		case c != '\r':
-			h.line++
-		}
+		c.Close()
 	}
 }
 
-// excess names the limit that the headers exceed, or returns "".
-func (h *head) excess() string {
-	switch {
-	case h.lines > maxLines:
-		return fmt.Sprintf("the request has more than %d headers", maxLines-1)
-	case h.own > maxHeader:
-		return fmt.Sprintf("the request line and the headers have more than %d bytes, the limit", maxHeader)
-	}
-	return ""
-}
+// GiveUp implements stream.Served.
+func (c *client) GiveUp() { c.Close() }
 
-// CloseWrite closes a connection whose client may still be sending. It keeps reading for a moment,
-// so that the client can read its answer.
-func (c *client) CloseWrite() error {
-	stream.Linger(c.Conn, stream.LingerTimeout)
-	return nil
-}
-
-// Write shows how fast the client reads.
-func (c *client) Write(p []byte) (written int, err error) {
-	c.writing.Store(true)
-	defer c.writing.Store(false)
-	for part := range slices.Chunk(p, stream.WriteStep) {
-		n, err := c.Conn.Write(part)
-		written += n
-		c.account.Progress(n)
-		if err != nil {
-			return written, err
-		}
-	}
-	return written, nil
+// Close implements stream.Served.
+func (c *client) Close() {
+	c.cancel()
+	c.account.Interrupt()
+	_ = c.socket.Close() // it may be closed already
 }
 
 func (c *client) activity() budget.Activity {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return budget.Activity{Serving: c.stage == serving || c.stage == streaming, Unread: c.writing.Load()}
+	return budget.Activity{Serving: c.stage == serving || c.stage == streaming, Unread: c.socket.writing.Load()}
 }
 
 // end is called if the node needs the memory of this client.
@@ -203,10 +208,11 @@ func (c *client) end(string) {
 	close(c.over)
 	switch {
 	case c.stage == receiving:
-		_ = c.SetReadDeadline(time.Now()) // readBody returns the reason
+		_ = c.socket.Conn.SetReadDeadline(time.Now()) // readBody returns the reason
 	case c.stage == serving || c.last: // readAnswer returns the reason, or this answer is the last one
 	default:
-		_ = c.Close()
+		c.cancel()
+		_ = c.socket.Close()
 	}
 }
 
@@ -227,30 +233,11 @@ func (c *client) giveWay() {
 	defer c.mu.Unlock()
 	switch c.stage {
 	case serving, streaming: // a request has just arrived: it is served, although this is one connection too many
+		c.draining = true
 	case heading, receiving:
-		turnAway(c.Conn, crowded("the request was too slow, and the node is at its connection limit"))
+		sendProblem(c.socket.Conn, crowded("the request was too slow, and the node is at its connection limit"))
+		c.Close()
 	default:
-		_ = c.Close()
+		c.Close()
 	}
-}
-
-func crowded(why string) *problem {
-	return &problem{status: http.StatusServiceUnavailable, kind: "crowded", detail: why}
-}
-
-// turnAway sends an error and closes the connection.
-func turnAway(conn net.Conn, p *problem) {
-	defer conn.Close()
-	sendProblem(conn, p)
-}
-
-// sendProblem does not block: nothing else was written, so the socket accepts the few bytes. The deadline is for other kinds of connections.
-func sendProblem(conn net.Conn, p *problem) {
-	if conn.SetWriteDeadline(time.Now().Add(100*time.Millisecond)) != nil {
-		return
-	}
-	body := p.body()
-	// If this fails, the client is gone.
-	_, _ = fmt.Fprintf(conn, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s",
-		p.status, http.StatusText(p.status), problemType, len(body), body)
 }

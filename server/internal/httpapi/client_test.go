@@ -177,7 +177,6 @@ func TestSlowClientsGiveWay(t *testing.T) {
 }
 
 func letSlowClientsGiveWay(t *testing.T, sent, told string) {
-	defer time.Sleep(time.Second) // net/http lingers at a connection with an unread body
 	l := newPipes()
 	s, err := NewServer(completed(Config{Listener: l, Cluster: within(t, idleNode{}), Ready: func() error { return nil }, Places: stream.NewPlaces(2, slog.New(slog.DiscardHandler)), Logger: slog.New(slog.DiscardHandler)}))
 	if err != nil {

@@ -10,7 +10,7 @@ type stateDocument struct {
 
 // health answers while the process serves HTTP. If it does not answer, restart the node.
 func (c *call) health() (answer, *problem) {
-	c.out.Header().Set("Cache-Control", "no-store")
+	c.client.wire.AddHeader("Cache-Control", "no-store")
 	return jsonAnswer(http.StatusOK, stateDocument{Status: "ok"}), nil
 }
 
@@ -25,13 +25,13 @@ func (c *call) ready() (answer, *problem) {
 	case c.query.Get("stop") != "":
 		return answer{}, badRequest("stop", "takes no value here; /readyz of the admin port can wait")
 	default:
-		err = cfg.MayStop(c.request.Context())
+		err = cfg.MayStop(c.client.ctx)
 	}
 	if err != nil {
 		return answer{}, notReady(err)
 	}
 	state.Warning = cfg.Shortage()
-	c.out.Header().Set("Cache-Control", "no-store")
+	c.client.wire.AddHeader("Cache-Control", "no-store")
 	return jsonAnswer(http.StatusOK, state), nil
 }
 

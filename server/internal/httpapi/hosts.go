@@ -9,11 +9,8 @@ import (
 	"github.com/ringraft/ringraft/server/internal/httpserver"
 )
 
-// hosts are the names by which requests may call the node. See [httpserver.Names].
-type hosts httpserver.Names
-
 // newHosts returns the given names, and the hosts of the web origins that may use the server.
-func newHosts(names, origins []string) hosts {
+func newHosts(names, origins []string) httpserver.Names {
 	h := slices.Clone(names)
 	for _, origin := range origins {
 		if u, err := url.Parse(origin); err == nil && u.Host != "" {
@@ -26,10 +23,14 @@ func newHosts(names, origins []string) hosts {
 	return h
 }
 
-// admit refuses a request whose host is not a name of this node.
-func (h hosts) admit(r *http.Request) *problem {
-	host, ok := httpserver.Names(h).Admits(r)
+// admitHost refuses a request whose host is not a name of this node.
+func (c *call) admitHost() *problem {
+	if c.request.Host == c.client.knownHost {
+		return nil
+	}
+	host, ok := c.server.hosts.Admits(c.request.Host, c.client.socket.LocalAddr())
 	if ok {
+		c.client.knownHost = c.request.Host
 		return nil
 	}
 	return &problem{

@@ -1,10 +1,10 @@
 package httpapi
 
 import (
-	"context"
 	"net"
-	"net/http"
 	"testing"
+
+	"github.com/ringraft/ringraft/server/internal/httpserver"
 )
 
 // TestPagesCannotMakeTheirNameLeadHere: a browser takes a server that a page's own name leads
@@ -50,23 +50,15 @@ func TestOtherAddressesAreNamesOfOtherListeners(t *testing.T) {
 		"127.0.0.1": {"10.0.0.7:7431": false, "localhost": true, "evil.example": false},
 	} {
 		for host, want := range wants {
-			r, err := http.NewRequestWithContext(contextAt(t, local), http.MethodGet, "/", http.NoBody)
-			if err != nil {
-				t.Fatal(err)
+			address := &net.TCPAddr{IP: net.ParseIP(local)}
+			if _, admitted := newHosts(nil, nil).Admits(host, address); admitted != want {
+				t.Errorf("the host %s at %s: admitted %v, want %v", host, local, admitted, want)
 			}
-			r.Host = host
-			if p := newHosts(nil, nil).admit(r); (p == nil) != want {
-				t.Errorf("the host %s at %s: %+v, want admitted %v", host, local, p, want)
-			}
-			for _, all := range []hosts{newHosts([]string{"*"}, nil), newHosts(nil, []string{"*"})} {
-				if p := all.admit(r); p != nil {
-					t.Errorf("the host %s at %s, where all are taken: %+v", host, local, p)
+			for _, all := range []httpserver.Names{newHosts([]string{"*"}, nil), newHosts(nil, []string{"*"})} {
+				if _, admitted := all.Admits(host, address); !admitted {
+					t.Errorf("the host %s at %s is refused, although all are taken", host, local)
 				}
 			}
 		}
 	}
-}
-
-func contextAt(t *testing.T, local string) context.Context {
-	return context.WithValue(t.Context(), http.LocalAddrContextKey, net.Addr(&net.TCPAddr{IP: net.ParseIP(local)}))
 }

@@ -154,7 +154,7 @@ func (c *call) claim() *problem {
 // repeat makes a write that does no harm if it is applied twice. doubted is true if an attempt
 // before the last may have been applied.
 func (c *call) repeat(o op.Write) (res op.Result, doubted bool) {
-	res = c.server.cfg.Cluster.Do(c.ctx, o, caller.Options{User: c.reads.User, Seen: &c.seen, Harmless: &doubted, Fence: c.fenceOf(o)})
+	res = c.server.cfg.Cluster.Do(c.context(), o, caller.Options{User: c.reads.User, Seen: &c.seen, Harmless: &doubted, Fence: c.fenceOf(o)})
 	return res, doubted
 }
 

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"net/http"
 	"strconv"
 	"strings"
@@ -19,24 +20,35 @@ type versionDocument struct {
 	Version uint64 `json:"version"`
 }
 
+// encode returns what jsonAnswer would, without reflection.
+func (d versionDocument) encode() []byte {
+	b := append(make([]byte, 0, shortDocument), `{"version":`...)
+	return append(strconv.AppendUint(b, d.Version, 10), "}\n"...)
+}
+
+// shortDocument is the size of a document with one field, in bytes, apart from a text in it.
+const shortDocument = 32
+
+// valueAnswer is readAnswer for a value. A short text needs no reflection.
+func (c *call) valueAnswer(value []byte) (answer, *problem) {
+	if len(value) < clientCost {
+		b := append(make([]byte, 0, shortDocument+len(value)), `{"value":`...)
+		b, notText := jsontext.AppendQuote(b, value)
+		if notText == nil {
+			return answer{status: http.StatusOK, body: append(b, "}\n"...)}, nil
+		}
+	}
+	return c.readAnswer(document.NewValue(value))
+}
+
 // get answers GET and HEAD: with {"value": …}, or the bytes with their media type.
 func (c *call) get() (answer, *problem) {
 	raw := wantsBytes(c.request.Header)
-	var item op.Item
-	var kept []byte // the stored media type
-	if raw {
-		res := c.read(op.MGet{Keys: [][]byte{c.key, c.hash().MediaKey(c.key)}})
-		if res.Err != nil {
-			return answer{}, failure(res.Err)
-		}
-		item, kept = res.Items[0], res.Items[1].Value
-	} else {
-		res := c.read(op.Get{Key: c.key})
-		if res.Err != nil {
-			return answer{}, failure(res.Err)
-		}
-		item = op.Item{Found: res.Found, Version: res.Version, Value: res.Value, TTL: res.TTL}
+	res := c.readKey(raw)
+	if res.Err != nil {
+		return answer{}, failure(res.Err)
 	}
+	item := res.Items[0]
 	switch {
 	case !item.Found:
 		return answer{}, notFound(string(c.key))
@@ -47,15 +59,35 @@ func (c *call) get() (answer, *problem) {
 	switch {
 	case !c.precondition.unlike(true, item.Version):
 	case raw:
-		ans = answer{status: http.StatusOK, media: media.Of(kept, item.Value), body: item.Value}
+		ans = answer{status: http.StatusOK, media: media.Of(res.Items[1].Value, item.Value), body: item.Value}
 	default:
 		var p *problem
-		if ans, p = c.readAnswer(document.NewValue(item.Value)); p != nil {
+		if ans, p = c.valueAnswer(item.Value); p != nil {
 			return answer{}, p
 		}
 	}
 	ans.version, ans.ttl, ans.varies = item.Version, time.Duration(item.TTL)*time.Millisecond, true
 	return ans, nil
+}
+
+// readKey returns the call's key as the first of the Items, and its stored media type as the second if that is wanted.
+func (c *call) readKey(withMedia bool) op.Result {
+	if withMedia {
+		both := op.MGet{Keys: [][]byte{c.key, c.hash().MediaKey(c.key)}}
+		res, answered := c.readHere(both, both.Keys...)
+		if answered {
+			return res
+		}
+		return c.read(both)
+	}
+	var get op.Read = op.Get{Key: c.key}
+	res, answered := c.readHere(get, c.key)
+	if answered {
+		return res
+	}
+	res = c.read(get)
+	res.Items = []op.Item{{Found: res.Found, Version: res.Version, Value: res.Value, TTL: res.TTL}}
+	return res
 }
 
 // set answers POST.
@@ -126,9 +158,7 @@ func (c *call) store(o op.Set, typ string) (answer, *problem) {
 	if res.Found {
 		status = http.StatusOK
 	}
-	ans := jsonAnswer(status, versionDocument{res.Version})
-	ans.version = res.Version
-	return ans, nil
+	return answer{status: status, version: res.Version, body: versionDocument{res.Version}.encode()}, nil
 }
 
 // delete answers DELETE.

@@ -46,7 +46,7 @@ func (c *call) commit(o op.Op) op.Result {
 	}
 	opts := c.reads.At(op.Linearizable)
 	opts.Fence = c.fence
-	return c.server.cfg.Cluster.Do(c.ctx, o, opts)
+	return c.server.cfg.Cluster.Do(c.context(), o, opts)
 }
 
 // readFence reads the header Ringraft-Fence: NAME=TOKEN.
@@ -142,7 +142,7 @@ func (c *call) renewLock(doc leaseDocument) (answer, *problem) {
 	if doc.TTL != nil && ttl == 0 {
 		return answer{}, invalid("ttl", "is 0; it must be at least %d ms", op.MinLease)
 	}
-	return answerOf(grantDocument{doc.Token}, c.cluster().Renew(c.ctx, string(c.key), doc.Token, ttl))
+	return answerOf(grantDocument{doc.Token}, c.cluster().Renew(c.context(), string(c.key), doc.Token, ttl))
 }
 
 // token returns the token that the query has.
@@ -159,7 +159,7 @@ func (c *call) unlock() (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	return noContent(c.cluster().Release(c.ctx, string(c.key), token))
+	return noContent(c.cluster().Release(c.context(), string(c.key), token))
 }
 
 type placesDocument struct {
@@ -178,7 +178,7 @@ func newPlace(h api.Holder) placeDocument {
 }
 
 func (c *call) showLock() (answer, *problem) {
-	all, err := c.cluster().Holders(c.ctx, string(c.key))
+	all, err := c.cluster().Holders(c.context(), string(c.key))
 	if err != nil {
 		return answer{}, trouble(err)
 	}
@@ -203,7 +203,7 @@ type namedPlaceDocument struct {
 
 func (c *call) listLocks() (answer, *problem) {
 	doc := locksDocument{Locks: []namedPlaceDocument{}}
-	for l, err := range c.cluster().Locks(c.ctx, c.query.Get("prefix")) {
+	for l, err := range c.cluster().Locks(c.context(), c.query.Get("prefix")) {
 		if err != nil {
 			return answer{}, trouble(err)
 		}
@@ -230,7 +230,7 @@ func (c *call) reserve(doc holdDocument) (answer, *problem) {
 		return answer{}, p
 	}
 	ask := askDocument{Owner: doc.Owner, Units: doc.Units, Of: doc.Of}
-	r, err := c.under().Reserve(c.ctx, string(c.key), hold, ask.options(hold, 0)...)
+	r, err := c.under().Reserve(c.context(), string(c.key), hold, ask.options(hold, 0)...)
 	if refused, ok := errors.AsType[*op.Error](err); ok {
 		return answer{}, failureOf("ttl", "hold", refused)
 	}
@@ -243,7 +243,7 @@ func (c *call) confirm(doc confirmDocument) (answer, *problem) {
 		return answer{}, p
 	}
 	r := api.Reservation{Name: string(c.key), Token: doc.Token}
-	return answerOf(grantDocument{doc.Token}, c.under().Confirm(c.ctx, []api.Reservation{r}, effects...))
+	return answerOf(grantDocument{doc.Token}, c.under().Confirm(c.context(), []api.Reservation{r}, effects...))
 }
 
 type confirmDocument struct {
@@ -267,7 +267,7 @@ func (c *call) take(doc takeDocument) (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	t, err := c.under().Take(c.ctx, string(c.key), valueOr(doc.Units, 1), api.Rate{Units: doc.Rate, Per: per, Burst: doc.Burst})
+	t, err := c.under().Take(c.context(), string(c.key), valueOr(doc.Units, 1), api.Rate{Units: doc.Rate, Per: per, Burst: doc.Burst})
 	switch {
 	case err != nil:
 		return answer{}, trouble(err)

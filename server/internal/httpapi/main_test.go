@@ -26,8 +26,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// After a refused body, net/http sleeps half a second before it closes the connection.
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
+	goleak.VerifyTestMain(m)
 }
 
 // front is a server before a node.
@@ -52,6 +51,7 @@ func serveFront(t *testing.T, node *testNode, cfg Config) *front {
 	cfg.Listener, cfg.Logger = l, slog.New(slog.DiscardHandler)
 	if cfg.Cluster == nil {
 		cfg.Cluster = within(t, node)
+		cfg.Replicas = node
 	}
 	if cfg.Ready == nil {
 		cfg.Ready = node.Shard.Ready
@@ -154,7 +154,7 @@ func (f *front) checkListed(method, target string, status int) {
 	path, _, _ := splitTarget(target)
 	decoded, err := url.PathUnescape(path)
 	if err != nil {
-		return // net/http answers by itself
+		return // no request was read
 	}
 	r, _ := find(f.server.resources, decoded)
 	if r == nil {

@@ -57,7 +57,7 @@ const answerCopies = 3
 
 // read executes a read at the call's level, and counts its result.
 func (c *call) read(o op.Read) op.Result {
-	return c.holdResult(c.readReserved(c.ctx, o, c.reads))
+	return c.holdResult(c.readReserved(c.context(), o, c.reads))
 }
 
 // readReserved reserves the memory for a large answer first. If there is too little, it waits, and reads again.

@@ -16,6 +16,7 @@ import (
 type testNode struct {
 	*onenode.Node // its Do asks the node past the test
 	first         atomic.Pointer[func(op.Request) *op.Error]
+	lookedUp      atomic.Int64
 }
 
 func newTestNode(t *testing.T) *testNode {
@@ -42,6 +43,16 @@ func (n *testNode) Answer(req op.Request, reply op.Replier) {
 		}
 	}
 	n.Node.Answer(req, reply)
+}
+
+// LookUp answers nothing while a test looks at the requests.
+func (n *testNode) LookUp(asked []op.Lookup, answer func(int, *op.Result) bool) int {
+	if n.first.Load() != nil {
+		return 0
+	}
+	answered := n.Shard.Front().LookUp(asked, answer)
+	n.lookedUp.Add(int64(answered))
+	return answered
 }
 
 // beforeWrites calls f before each write.

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/ringraft/ringraft/internal/net/http1"
 )
 
 // origins are the web origins whose pages may use the server (https://fetch.spec.whatwg.org, CORS).
@@ -29,17 +31,17 @@ func newOrigins(allowed []string) (*origins, error) {
 
 // admit tells the browser what a page may do. It refuses writes of pages that may not write,
 // because browsers send some of them without asking first.
-func (o *origins) admit(h http.Header, r *http.Request) *problem {
+func (o *origins) admit(h *http1.Conn, r *http.Request) *problem {
 	origin := r.Header.Get("Origin")
 	if len(o.allowed) > 0 {
-		h.Add("Vary", "Origin")
+		h.AddHeader("Vary", "Origin")
 		if origin != "" && (o.all || slices.Contains(o.allowed, origin)) {
-			h.Set("Access-Control-Allow-Origin", origin)
-			h.Set("Access-Control-Expose-Headers", strings.Join(exposed, ", "))
+			h.AddHeader("Access-Control-Allow-Origin", origin)
+			h.AddHeader("Access-Control-Expose-Headers", strings.Join(exposed, ", "))
 			if method := r.Header.Get("Access-Control-Request-Method"); method != "" && r.Method == http.MethodOptions {
-				h.Set("Access-Control-Allow-Methods", method)
-				h.Set("Access-Control-Allow-Headers", r.Header.Get("Access-Control-Request-Headers"))
-				h.Set("Access-Control-Max-Age", "600")
+				h.AddHeader("Access-Control-Allow-Methods", method)
+				h.AddHeader("Access-Control-Allow-Headers", r.Header.Get("Access-Control-Request-Headers"))
+				h.AddHeader("Access-Control-Max-Age", "600")
 			}
 		}
 	}

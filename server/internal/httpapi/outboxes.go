@@ -71,7 +71,7 @@ type settleEventsDocument struct {
 }
 
 func (c *call) settleEvents(doc settleEventsDocument) (answer, *problem) {
-	return noContent(c.cluster().OutboxAt(string(c.key)).Settle(c.ctx, doc.Receipt, doc.Failed...))
+	return noContent(c.cluster().OutboxAt(string(c.key)).Settle(c.context(), doc.Receipt, doc.Failed...))
 }
 
 type outboxesDocument struct {
@@ -80,7 +80,7 @@ type outboxesDocument struct {
 
 func (c *call) listOutboxes() (answer, *problem) {
 	doc := outboxesDocument{Outboxes: []document.KeyField{}}
-	for name, err := range c.cluster().Outboxes(c.ctx, c.query.Get("prefix")) {
+	for name, err := range c.cluster().Outboxes(c.context(), c.query.Get("prefix")) {
 		if err != nil {
 			return answer{}, trouble(err)
 		}
@@ -107,7 +107,7 @@ type lagDocument struct {
 }
 
 func (c *call) showOutbox() (answer, *problem) {
-	s, err := c.cluster().OutboxAt(string(c.key)).Status(c.ctx)
+	s, err := c.cluster().OutboxAt(string(c.key)).Status(c.context())
 	if err != nil {
 		return answer{}, trouble(err)
 	}
@@ -124,7 +124,7 @@ func (c *call) dropOutbox() (answer, *problem) {
 	if c.query.Has("group") {
 		drop = func(ctx context.Context) (bool, error) { return outbox.Forget(ctx, c.query.Get("group")) }
 	}
-	existed, err := drop(c.ctx)
+	existed, err := drop(c.context())
 	if err == nil && !existed {
 		return answer{}, notFound(string(c.key))
 	}

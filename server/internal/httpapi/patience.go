@@ -26,7 +26,7 @@ func waitOf(text *string) (time.Duration, *problem) {
 
 // patient returns a context for a request that may wait so long for something to happen.
 func (c *call) patient(wait time.Duration) (context.Context, context.CancelFunc, *problem) {
-	ctx, cancel := context.WithTimeout(c.ctx, wait+c.server.cfg.RequestTimeout)
+	ctx, cancel := context.WithTimeout(c.context(), wait+c.server.cfg.RequestTimeout)
 	if wait == 0 {
 		return ctx, cancel, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	api "github.com/ringraft/ringraft/client"
+	"github.com/ringraft/ringraft/internal/net/http1"
 	"github.com/ringraft/ringraft/internal/op"
 )
 
@@ -98,6 +99,15 @@ func failureOf(theirs, ours string, err *op.Error) *problem {
 		err.Field = ours + rest
 	}
 	return failure(err)
+}
+
+// problemOf converts the refusal of a request that could not be read.
+func problemOf(r *http1.Refusal) *problem {
+	p := &problem{status: r.Status, kind: "malformed", detail: r.Reason}
+	if r.Status == http.StatusRequestHeaderFieldsTooLarge {
+		p.kind = "too-large"
+	}
+	return p
 }
 
 // badRequest is a request that cannot be read, apart from what its body says.

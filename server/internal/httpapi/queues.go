@@ -65,9 +65,9 @@ func (c *call) push(doc jobDocument) (answer, *problem) {
 	}
 	job := queue.Job{ID: doc.ID, Order: doc.Order, Priority: doc.Priority, Attempts: doc.Attempts, Delay: delay, Keep: keep, Body: body}
 	if doc.Cron != "" || doc.Schedule != "" {
-		return answerOf(pushedDocument{}, c.queue().Schedule(c.ctx, doc.Schedule, doc.Cron, job))
+		return answerOf(pushedDocument{}, c.queue().Schedule(c.context(), doc.Schedule, doc.Cron, job))
 	}
-	pushed, err := c.queue().Limited(doc.Limit).Push(c.ctx, job)
+	pushed, err := c.queue().Limited(doc.Limit).Push(c.context(), job)
 	return answerOf(pushedDocument{pushed.Number, pushed.Existed}, err)
 }
 
@@ -92,7 +92,7 @@ type queuesDocument struct {
 
 func (c *call) listQueues() (answer, *problem) {
 	doc := queuesDocument{Queues: []queueDocument{}}
-	for s, err := range queue.All(c.ctx, c.cluster(), c.query.Get("prefix")) {
+	for s, err := range queue.All(c.context(), c.cluster(), c.query.Get("prefix")) {
 		if err != nil {
 			return answer{}, trouble(err)
 		}
@@ -107,7 +107,7 @@ func (c *call) listQueues() (answer, *problem) {
 }
 
 func (c *call) showQueue() (answer, *problem) {
-	s, err := c.queue().Status(c.ctx)
+	s, err := c.queue().Status(c.context())
 	return answerOf(newQueue(s), err)
 }
 
@@ -117,13 +117,13 @@ type pauseDocument struct {
 
 func (c *call) pauseQueue(doc pauseDocument) (answer, *problem) {
 	if doc.Paused {
-		return answerOf(doc, c.queue().Pause(c.ctx))
+		return answerOf(doc, c.queue().Pause(c.context()))
 	}
-	return answerOf(doc, c.queue().Resume(c.ctx))
+	return answerOf(doc, c.queue().Resume(c.context()))
 }
 
 func (c *call) dropQueue() (answer, *problem) {
-	existed, err := c.queue().Drop(c.ctx)
+	existed, err := c.queue().Drop(c.context())
 	if err == nil && !existed {
 		return answer{}, notFound(string(c.key))
 	}
@@ -215,11 +215,11 @@ func (c *call) settle(doc settleDocument) (answer, *problem) {
 		if doc.Time == nil {
 			after = standardLease
 		}
-		return answerOf(grantDocument{doc.Token}, a.Extend(c.ctx, after))
+		return answerOf(grantDocument{doc.Token}, a.Extend(c.context(), after))
 	default:
 		return answer{}, invalid("outcome", "is %.40q; it must be done, again, next, dead or extend", doc.Outcome)
 	}
-	return answerOf(grantDocument{doc.Token}, a.Settle(c.ctx, outcome, effects...))
+	return answerOf(grantDocument{doc.Token}, a.Settle(c.context(), outcome, effects...))
 }
 
 type storedDocument struct {
@@ -251,7 +251,7 @@ func (c *call) listJobs() (answer, *problem) {
 	if err != nil {
 		return answer{}, badRequest("cursor", "is not the next of a page")
 	}
-	page, next, err := c.queue().JobsPage(c.ctx, state, cursor, limit)
+	page, next, err := c.queue().JobsPage(c.context(), state, cursor, limit)
 	if err != nil {
 		return answer{}, trouble(err)
 	}
@@ -291,6 +291,6 @@ func (c *call) changeJobs(doc jobChangeDocument) (answer, *problem) {
 	default:
 		return answer{}, invalid("change", "is %.40q; it must be retry or remove", doc.Change)
 	}
-	n, err := change(c.queue(), c.ctx, doc.Jobs...)
+	n, err := change(c.queue(), c.context(), doc.Jobs...)
 	return answerOf(countDocument{n}, err)
 }

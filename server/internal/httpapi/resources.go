@@ -194,7 +194,7 @@ func keyActions(suffix string) []action {
 	get := action{
 		method: http.MethodGet, id: "get" + suffix, summary: "Read a key.",
 		query: readParameters(), headers: append(conditionalHeaders(readHeaders()), parameter{"Accept", "application/octet-stream: the value's bytes, with the media type that they came with"}),
-		gives: "Value", raw: true, statuses: []int{200, 304, 404, 412, 414, 500, 503}, serve: (*call).get,
+		gives: "Value", raw: true, statuses: []int{200, 304, 404, 409, 412, 414, 500, 503}, serve: (*call).get,
 	}
 	head := get
 	head.method, head.id, head.summary = http.MethodHead, "head"+suffix, "Read a key, without its value."

@@ -35,7 +35,7 @@ func (c *call) listSagas() (answer, *problem) {
 		return answer{}, p
 	}
 	doc := sagasDocument{Sagas: []saga.Document{}}
-	for s, err := range saga.List(c.ctx, c.cluster(), c.query.Get("name")) {
+	for s, err := range saga.List(c.context(), c.cluster(), c.query.Get("name")) {
 		if err != nil {
 			return answer{}, trouble(err)
 		}
@@ -65,7 +65,7 @@ func (c *call) holdSaga(s saga.Running) bool {
 }
 
 func (c *call) showSaga() (answer, *problem) {
-	s, err := saga.Find(c.ctx, c.countedCluster(), string(c.key), c.query.Get("id"))
+	s, err := saga.Find(c.context(), c.countedCluster(), string(c.key), c.query.Get("id"))
 	if err != nil {
 		return answer{}, sagaTrouble(err)
 	}
@@ -87,7 +87,7 @@ func (c *call) correctSaga(doc correctionDocument) (answer, *problem) {
 	if doc.By != "" && doc.By != by {
 		by += " for " + doc.By // names of users have no spaces
 	}
-	if err := saga.Correct(c.ctx, c.cluster(), string(c.key), doc.ID, doc.Correction, by, doc.Why); err != nil {
+	if err := saga.Correct(c.context(), c.cluster(), string(c.key), doc.ID, doc.Correction, by, doc.Why); err != nil {
 		return answer{}, sagaTrouble(err)
 	}
 	return answer{status: http.StatusNoContent}, nil

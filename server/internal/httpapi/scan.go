@@ -44,7 +44,7 @@ func (c *call) scan() (answer, *problem) {
 	enough := time.Now().Add(c.server.cfg.RequestTimeout / 2)
 	for size := 0; len(at) > 0 && len(page.Items) < limit && size < pageBytes && time.Now().Before(enough); {
 		o := op.Scan{Prefix: []byte(c.query.Get("prefix")), Cursor: at, Last: last, Limit: limit - len(page.Items), Values: values}
-		res := c.holdResult(c.server.cfg.Cluster.Scan(c.ctx, o, c.reads))
+		res := c.holdResult(c.server.cfg.Cluster.Scan(c.context(), o, c.reads))
 		if res.Err != nil {
 			return answer{}, failure(res.Err)
 		}

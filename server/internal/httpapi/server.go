@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"net/http"
 	"runtime"
 	"sync"
 	"time"
@@ -26,6 +25,8 @@ import (
 type Config struct {
 	Listener net.Listener   // the server closes it
 	Cluster  *caller.Caller // from within a node
+	// Replicas answers reads from this node's memory. If it is nil, all reads go through Cluster.
+	Replicas op.Looker
 	// Ready returns nil if the node takes requests for all groups. Otherwise its error gives the
 	// reason in one sentence.
 	Ready func() error
@@ -45,7 +46,7 @@ type Config struct {
 	// https://example.org. "*" means all. Browsers keep pages of other origins out.
 	Origins []string
 	// Hosts are more names for the node in requests. Addresses, localhost and the hosts of Origins
-	// are always allowed. "*" means any. See [hosts].
+	// are always allowed. "*" means any. See [httpserver.Names].
 	Hosts []string
 
 	// Places limits the connections of all the node's servers for clients together. More are refused
@@ -86,21 +87,19 @@ const maxHeader = 2*3*op.MaxLongKey + 64<<10
 // Server serves HTTP/1.1 on a listener.
 type Server struct {
 	cfg       Config
-	http      httpserver.Server
+	acceptor  *stream.Acceptor
 	resources []resource
 	openapi   func() []byte
 	origins   *origins
-	hosts     hosts
+	hosts     httpserver.Names
 	flights   flights
-	listener  *listener
+	clients   clients
 	slots     chan struct{} // held by each request to the cluster
 	waiting   chan struct{} // held by each that waits for something to happen
 	streams   streams
 	patience  context.Context // ends with Shutdown, and with it all that waits
 	hurry     context.CancelFunc
 	encoders  chan struct{} // held by each large answer while it is built
-
-	finish sync.Once
 }
 
 // NewServer returns a server. Call Serve to start it.
@@ -123,48 +122,26 @@ func NewServer(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.hosts = newHosts(cfg.Hosts, cfg.Origins)
-	s.listener = &listener{Listener: cfg.Listener, places: cfg.Places, memory: cfg.Memory, requests: cfg.Requests, clients: map[*client]struct{}{}}
-	s.http = httpserver.Server{Listener: s.listener, HTTP: &http.Server{
-		Handler:   s,
-		ConnState: s.listener.follow,
-		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
-			return context.WithValue(ctx, clientKey{}, conn)
-		},
-		MaxHeaderBytes:    maxHeader,
-		ReadHeaderTimeout: cfg.HeaderTimeout,
-		ReadTimeout:       cfg.HeaderTimeout + cfg.BodyTimeout,
-		WriteTimeout:      cfg.BodyTimeout + cfg.RequestTimeout + cfg.WriteTimeout, // counts from the end of the headers
-		IdleTimeout:       cfg.IdleTimeout,
-		ErrorLog:          httpserver.ErrorLog(cfg.Logger),
-
-		DisableGeneralOptionsHandler: true, // it would keep connections open that must end, see mustClose
-	}}
+	s.clients.open = map[*client]struct{}{}
+	s.acceptor = s.newAcceptor()
 	return s, nil
 }
 
 // Serve accepts connections. It returns nil after Shutdown or Close, or the error of the listener.
-func (s *Server) Serve() error { return s.http.Serve() }
+func (s *Server) Serve() error { return s.acceptor.Serve() }
 
 // Shutdown stops accepting connections, answers the requests that were taken, and closes the
 // connections. What waits for something to happen ends at once. If ctx ends first, Shutdown closes
 // what is left, and returns the error of ctx.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.hurry()
-	return errors.Join(s.http.Shutdown(ctx), s.Close())
+	return s.acceptor.Shutdown(ctx)
 }
 
-// Close closes the listener and all connections, and waits until no request to the cluster is left.
-// It may be called again.
+// Close closes the listener and all connections, and waits until no request is left. It may be called again.
 func (s *Server) Close() error {
 	s.hurry()
-	err := s.http.Close()
-	s.finish.Do(func() {
-		for range cap(s.slots) {
-			s.slots <- struct{}{}
-			s.waiting <- struct{}{}
-		}
-	})
-	return err
+	return s.acceptor.Close()
 }
 
 // Usage ranges over the requests of clients, by the operation's id in the OpenAPI document.
@@ -179,4 +156,4 @@ func (s *Server) Usage(yield func(operation string, counts *usage.Counts) bool) 
 }
 
 // Clients returns the number of open connections.
-func (s *Server) Clients() int { return s.listener.count() }
+func (s *Server) Clients() int { return s.clients.count() }

@@ -148,7 +148,7 @@ const keptTries = 6
 func (c *call) keptInTime(slot uint16) (res op.Result, ok bool) {
 	for try := range keptTries {
 		res, ok = c.kept(slot)
-		if !ok || res.Err != nil || len(res.Results) > 0 || c.server.cfg.Cluster.Pause(c.ctx, try) != nil {
+		if !ok || res.Err != nil || len(res.Results) > 0 || c.server.cfg.Cluster.Pause(c.context(), try) != nil {
 			break
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/ringraft/ringraft/internal/auth/access"
-	"github.com/ringraft/ringraft/transport/certs"
 )
 
 // user returns who makes the request: the one that the header Authorization names, with a secret.
@@ -16,7 +15,7 @@ func (c *call) user() (*access.User, *problem) {
 		return nil, p
 	}
 	if err := u.Seat(c.client.account); err != nil {
-		c.out.Header().Set("Connection", "close") // it would keep a place that counts for no user
+		c.client.wire.EndAfterAnswer() // it would keep a place that counts for no user
 		return nil, tooBusy(err.Error())
 	}
 	if err := u.Spend(); err != nil {
@@ -27,7 +26,7 @@ func (c *call) user() (*access.User, *problem) {
 
 func (c *call) identify() (*access.User, *problem) {
 	name, secret, named := c.request.BasicAuth()
-	from := certs.OriginOf(c.client.Conn)
+	from := c.client.from
 	visitor := c.server.cfg.Users.Visitor(from)
 	switch {
 	case visitor.MayAll(), visitor.Unknown():
@@ -38,7 +37,9 @@ func (c *call) identify() (*access.User, *problem) {
 	if !c.server.cfg.Users.Has(name) { // the header ends the name at its first colon
 		name = strings.ReplaceAll(name, "%3A", ":")
 	}
-	u, err := c.server.cfg.Users.LogIn(c.request.Context(), from, name, secret)
+	c.client.wire.Watch() // the check of a secret may wait for its turn
+	u, err := c.server.cfg.Users.LogIn(c.client.ctx, from, name, secret)
+	c.client.wire.Unwatch()
 	switch {
 	case errors.Is(err, access.ErrBusy):
 		return nil, tooBusy(err.Error())

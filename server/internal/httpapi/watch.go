@@ -100,7 +100,7 @@ func (c *call) stream(key, from string, opts []api.WatchOption) (answer, *proble
 	if p := c.move(c.server.waiting); p != nil {
 		return answer{}, p
 	}
-	ctx, end := context.WithCancel(c.ctx)
+	ctx, end := context.WithCancel(c.context())
 	defer end()
 	defer context.AfterFunc(c.server.patience, end)()
 	defer c.server.streams.enter(end)()
@@ -108,18 +108,12 @@ func (c *call) stream(key, from string, opts []api.WatchOption) (answer, *proble
 	if !c.hold(streamBuffer + followCost*len(c.server.cfg.Cluster.Map().Groups)) {
 		return answer{}, c.errNoMemory()
 	}
-	control, h := http.NewResponseController(c.out), c.out.Header()
-	h.Set("Content-Type", eventStream)
-	h.Set("Cache-Control", "no-cache")
-	h.Set("X-Content-Type-Options", "nosniff")
-	c.out.WriteHeader(http.StatusOK)
-	send := func(text []byte) bool {
-		err := control.SetWriteDeadline(time.Now().Add(c.server.cfg.WriteTimeout))
-		if err == nil {
-			_, err = c.out.Write(text)
-		}
-		return err == nil && control.Flush() == nil
-	}
+	wire := c.client.wire
+	wire.AddHeader("Content-Type", eventStream)
+	wire.AddHeader("Cache-Control", "no-cache")
+	wire.AddHeader("X-Content-Type-Options", "nosniff")
+	wire.BeginStream(http.StatusOK, time.Now())
+	send := wire.Send
 	text := []byte("id: " + strings.Join(strings.Fields(from), "") + "\n: the changes follow\n\n") // a valid cursor may have line breaks
 	more := send(text)
 	text = reuse.Empty(text)

@@ -28,7 +28,7 @@ func (c *call) begin(doc beginDocument) (answer, *problem) {
 	if p := cmp.Or(badTTL, badKeep); p != nil {
 		return answer{}, p
 	}
-	w, err := c.cluster().Claim(c.ctx, string(c.key), []byte(doc.Request), keep, askDocument{Owner: doc.Owner}.options(ttl, 0)...)
+	w, err := c.cluster().Claim(c.context(), string(c.key), []byte(doc.Request), keep, askDocument{Owner: doc.Owner}.options(ttl, 0)...)
 	if err != nil {
 		return answer{}, trouble(err)
 	}
@@ -58,7 +58,7 @@ func (c *call) complete(doc completeDocument) (answer, *problem) {
 		return answer{}, p
 	}
 	w := c.under().Claimed(string(c.key), doc.Token, []byte(doc.Request), keep)
-	return answerOf(grantDocument{doc.Token}, w.Complete(c.ctx, result, effects...))
+	return answerOf(grantDocument{doc.Token}, w.Complete(c.context(), result, effects...))
 }
 
 func (c *call) fail() (answer, *problem) {
@@ -66,5 +66,5 @@ func (c *call) fail() (answer, *problem) {
 	if p != nil {
 		return answer{}, p
 	}
-	return noContent(c.cluster().Claimed(string(c.key), token, nil, keptFor).Fail(c.ctx))
+	return noContent(c.cluster().Claimed(string(c.key), token, nil, keptFor).Fail(c.context()))
 }

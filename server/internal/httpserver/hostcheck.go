@@ -2,7 +2,6 @@ package httpserver
 
 import (
 	"net"
-	"net/http"
 	"slices"
 	"strings"
 )
@@ -14,15 +13,15 @@ import (
 // domain as its host, so it is refused. Requests that name an IP address are safe, since nobody can redirect an address.
 type Names []string
 
-// Admits reports whether a request may call the server as it does, and returns the host that it names. Only HTTP/1.0 allows
-// requests without a host. Browsers do not send them.
-func (n Names) Admits(r *http.Request) (host string, ok bool) {
-	host = r.Host
+// Admits reports whether a request that has arrived at the address local may have this header Host. It returns the host without its port.
+// Only HTTP/1.0 allows requests without a host. Browsers do not send them.
+func (n Names) Admits(header string, local net.Addr) (host string, ok bool) {
+	host = header
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
 	host = strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
-	if host == "" || host == "localhost" || strings.HasSuffix(host, ".localhost") || addressFits(host, r) {
+	if host == "" || host == "localhost" || strings.HasSuffix(host, ".localhost") || addressFits(host, local) {
 		return host, true
 	}
 	return host, slices.ContainsFunc(n, func(name string) bool { return name == "*" || strings.EqualFold(name, host) })
@@ -30,11 +29,11 @@ func (n Names) Admits(r *http.Request) (host string, ok bool) {
 
 // addressFits reports whether host is an address by which the request can have reached the server.
 // Over loopback, that is a loopback address.
-func addressFits(host string, r *http.Request) bool {
+func addressFits(host string, local net.Addr) bool {
 	ip := net.ParseIP(host)
 	if ip == nil || ip.IsLoopback() {
 		return ip != nil
 	}
-	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
-	return !ok || !local.IP.IsLoopback()
+	tcp, ok := local.(*net.TCPAddr)
+	return !ok || !tcp.IP.IsLoopback()
 }
