@@ -30,7 +30,7 @@
 //     for that, and an event loop leaves those behind the last write there (inputreads.go). A read that memory cannot answer goes to its
 //     group (reads.go). Reads of groups without a replica here share one call per node (remotereads.go).
 //  2. Writes that are one operation each go to their group as a series (calls.go). At the leader, the series of all connections become one,
-//     right before the commit (sharedseries.go).
+//     right before the commit (sharedseries.go). The reads between them join, an MGET too (manykeys.go).
 //  3. Anything else is one job of the executor (job.go). That runs the commands on this node, and commits the changed records. A push to a
 //     blocked client goes this way, because the client's pop can join it. A node without a replica of the job's group lets the
 //     leader run it (forward.go, host.go).

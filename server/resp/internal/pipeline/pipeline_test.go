@@ -21,9 +21,11 @@ func TestABatchHasOneCommit(t *testing.T) {
 		"reads":              {"GET {t}a; MGET {t}a {t}b; SUNION {t}s {t}u; PING", "$-1 *2 $-1 $-1 *0 +PONG", ""},
 		"messages":           {"PUBLISH c 1; PING; PUBLISH c 2", ":0 +PONG :0", "publish"},
 		"single keys":        {"SET {t}a 1; PING; GET {t}a; INCR {t}a; GET {t}a", "+OK +PONG $1 1 :2 $1 2", "series"},
-		"independent MGET":   {"SET {t}a 1; MGET {t}warm; SET {t}b 1", "+OK *1 $1 1 +OK", "txn"},
+		"independent MGET":   {"SET {t}a 1; MGET {t}warm; SET {t}b 1", "+OK *1 $1 1 +OK", "series"},
 		"an MGET at the end": {"SET {t}a 1; SET {t}b 1; MGET {t}warm", "+OK +OK *1 $1 1", "series"},
-		"dependent MGET":     {"SET {t}a 1; MGET {t}a {t}b; SET {t}b 1", "+OK *2 $1 1 $-1 +OK", "txn"},
+		"dependent MGET":     {"SET {t}a 1; MGET {t}a {t}b; SET {t}b 1", "+OK *2 $1 1 $-1 +OK", "series"},
+		"MGET of a list":     {"RPUSH {t}l x; MGET {t}l {t}warm; MGET {t}a; SET {t}a 1", ":1 *2 $-1 $1 1 *1 $-1 +OK", "series"},
+		"a wide MGET":        {"SET {t}a 1; MGET" + strings.Repeat(" {t}a", maxSeriesKeys+1) + "; SET {t}a 2", "+OK *65 " + strings.Repeat("$1 1 ", 65) + "+OK", "txn"},
 		"store and announce": {"SET {t}a 1; PUBLISH c 1; SET {t}b 1; PUBLISH c 2", "+OK :0 +OK :0", "series publish"},
 		"transactions":       {"MULTI; INCR {t}a; PUBLISH c 1; EXEC; PUBLISH c 2; MULTI; INCR {t}a; EXEC", "*2 :1 :0 :0 *1 :2", "txn publish"},
 		"a pop that finds":   {"RPUSH {t}l x; BLPOP {t}l 0; SET {t}a 1", ":1 *2 $4 {t}l $1 x +OK", "txn"},
@@ -51,6 +53,31 @@ func TestLargeResultsTakeOneMoreCommit(t *testing.T) {
 		replies := r.connect(access.System).run(strings.Repeat("SET {t}a "+value+"; GET {t}a;", 20))
 		if events := r.takeEvents(); strings.Count(replies, value) != 20 || events != "series txn" {
 			t.Errorf("%d values by %q, want 20 by a series and a transaction", strings.Count(replies, value), events)
+		}
+	})
+}
+
+func TestAnMGetThatASeriesCutsOffShowsOneInstant(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		value := strings.Repeat("v", txnop.SeriesAnswer/2)
+		replies := r.connect(access.System).run("SET {t}a " + value + "; MGET {t}a {t}a {t}a {t}a; SET {t}a 2; GET {t}a")
+		want := "+OK *4 " + strings.Repeat("$16384 V ", 4) + "+OK $1 2"
+		if got := strings.ReplaceAll(replies, value, "V"); got != want {
+			t.Errorf("replies %q, want %q", got, want)
+		}
+	})
+}
+
+func TestAnMGetFailsWithItsSeries(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.failWrites(op.UnknownOutcome("lost"))
+		replies := r.connect(access.System).run("SET {t}a 1; MGET {t}a {t}b; SET {t}b 1")
+		if strings.Count(" "+replies, " -") != 3 || strings.Count(replies, "-UNKNOWN") != 2 {
+			t.Errorf("replies %q, want an unknown outcome for each write, and one error for the read", replies)
 		}
 	})
 }
