@@ -9,11 +9,56 @@ import (
 	"github.com/ringraft/ringraft/server/resp/internal/wire"
 )
 
-// An MGET between two writes joins their series as one Get for each key, if all keys are in that group. A series is one entry, so those
-// show one instant. The call then lists the unit once for each key. Any other MGET between writes needs the executor.
+// MGET and MSET need no executor if their keys belong to one group.
+//
+// A wide MSET that shares no commit is one operation. If its group refuses that, the executor finds the reason.
+//
+// An MGET between two writes joins their series as one Get for each key. A series is one entry, so those show one instant. The call then
+// lists the unit once for each key.
 
-// maxSeriesKeys is how many keys such an MGET has at most.
-const maxSeriesKeys = 64
+const (
+	// maxSeriesKeys is how many keys such an MGET has at most.
+	maxSeriesKeys = 64
+	// leastPairs is how many keys such an MSET has at least. The executor joins smaller ones of many connections, which is as fast.
+	leastPairs = 32
+	// maxPairBytes is how many bytes of arguments such an MSET has at most.
+	maxPairBytes = 256 << 10
+)
+
+// planPairs reports whether the only write of a step is an MSET that can go to its group as it is. It then sets the group.
+func (p *Pipeline) planPairs(u *unit) bool {
+	isMSet := u.transaction == nil && u.Name == "mset" && len(u.Args)%2 == 0
+	fits := len(u.Args) >= 2*leastPairs && len(u.Args) <= 2*op.MaxKeys && u.size <= maxPairBytes
+	if !isMSet || !fits || p.batch.singly > 0 || p.session.Tracking != nil {
+		return false
+	}
+	m := p.front.Cluster.Map()
+	needsNames := m.Settings.TellsOf(writeEvents) && !namesItself(m, op.Set{})
+	if needsNames || !inOneGroup(m, u.Args, 2) {
+		return false
+	}
+	u.group = m.Owner(m.SlotOf(u.Key()))
+	p.batch.naming = needsNoNames
+	return true
+}
+
+func (c *call) addPairs(u *unit) {
+	pairs := make([]op.Pair, len(u.Args)/2)
+	for i := range pairs {
+		pairs[i] = op.Pair{Key: u.Args[2*i], Value: u.Args[2*i+1]}
+	}
+	u.render = renderStored
+	c.storesPairs = true
+	c.units = append(c.units, u)
+	c.ops = append(c.ops, op.MSet{Pairs: pairs})
+	c.bytes += u.size
+}
+
+func renderStored(r *wire.Reply, res op.Result) {
+	if wire.Check(r, res) {
+		r.OK()
+	}
+}
 
 // splitsIntoGets reports whether a command can be part of a series in that way.
 func splitsIntoGets(m *placement.Map, u *unit) bool {
@@ -31,13 +76,18 @@ func (u *unit) opCount() int {
 	return 1
 }
 
-// hasOneGroup reports whether the keys of a unit that splits belong to one group.
-func (u *unit) hasOneGroup(m *placement.Map) bool {
+// inOneGroup reports whether keys belong to one group. They are every step-th of the arguments.
+func inOneGroup(m *placement.Map, args [][]byte, step int) bool {
 	if len(m.Groups) == 1 {
 		return true
 	}
-	group := m.Owner(m.SlotOf(u.Args[0]))
-	return !slices.ContainsFunc(u.Args[1:], func(key []byte) bool { return m.Owner(m.SlotOf(key)) != group })
+	group := m.Owner(m.SlotOf(args[0]))
+	for i := step; i < len(args); i += step {
+		if m.Owner(m.SlotOf(args[i])) != group {
+			return false
+		}
+	}
+	return true
 }
 
 func (c *call) addGets(u *unit) {

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -80,6 +81,36 @@ func TestAnMGetFailsWithItsSeries(t *testing.T) {
 			t.Errorf("replies %q, want an unknown outcome for each write, and one error for the read", replies)
 		}
 	})
+}
+
+func TestAWideMSetIsOneOperation(t *testing.T) {
+	t.Parallel()
+	mset := "MSET {t}l 1"
+	for i := range leastPairs {
+		mset += fmt.Sprintf(" {t}%d %d", i%(leastPairs-1), i)
+	}
+	for name, tc := range map[string]struct{ commands, replies, events string }{
+		"alone":              {mset + "; MGET {t}l {t}0 {t}7", "+OK *3 $1 1 $2 31 $1 7", "mset"},
+		"with another write": {mset + "; SET {t}a 1", "+OK +OK", "txn"},
+		"without a value":    {mset + " {t}a; GET {t}7", "-ERR wrong number of arguments for 'mset' command $-1", ""},
+		"with a long key":    {mset + " " + strings.Repeat("k", 2*op.MaxLongKey) + " 1; GET {t}7", "$-1", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				r := newRig(t)
+				c := r.connect(access.System)
+				c.run("RPUSH {t}l x; SET {t}0 old EX 100")
+				r.takeEvents()
+				replies := c.run(tc.commands)
+				if events := r.takeEvents(); !strings.HasSuffix(replies, tc.replies) || tc.events != "" && events != tc.events {
+					t.Errorf("replies %.300q by %q, want %q by %q", replies, events, tc.replies, tc.events)
+				}
+				if ttl := c.run("TTL {t}0"); (ttl == ":-1") != (tc.events != "") {
+					t.Errorf("the TTL of a key is %s", ttl)
+				}
+			})
+		})
+	}
 }
 
 // runTogether runs each pipeline on a connection of its own, and checks the replies. So many of them must join the shared series.
