@@ -178,6 +178,10 @@ func (c *call) delete() (answer, *problem) {
 // changeKey executes o on the call's key if the condition holds. The operations in beside run in
 // the same entry, and have keys in the same slot. The result is that of o.
 func (c *call) changeKey(cond op.Cond, o op.Op, beside ...op.Op) op.Result {
+	standsAlone := cond.Kind == op.CondNone && len(beside) == 0 && c.once == nil && c.fence == nil && !op.Has(o, op.ReadOnly)
+	if standsAlone { // in a transaction, each replica would first try it out
+		return c.commit(o)
+	}
 	txn := txnop.Txn{Then: append([]op.Op{o}, beside...)}
 	if cond.Kind != op.CondNone {
 		txn.Compares = []op.Compare{{Key: c.key, Cond: cond}}
