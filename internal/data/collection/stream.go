@@ -78,16 +78,21 @@ func entryKey(id entryID) []byte { return id.appendTo(append(make([]byte, 0, ent
 
 // entryOf encodes names and values, which take turns.
 func entryOf(fields [][]byte) nested {
-	size := binary.MaxVarintLen32
-	for _, field := range fields {
-		size += len(field) + binary.MaxVarintLen32
-	}
-	value := make(nested, 0, size)
+	value := make(nested, 0, entryBound(fields))
 	value.list(len(fields))
 	for _, field := range fields {
 		value.text(field)
 	}
 	return value
+}
+
+// entryBound returns how many bytes the result of entryOf has at most.
+func entryBound(fields [][]byte) int {
+	size := binary.MaxVarintLen32
+	for _, field := range fields {
+		size += len(field) + binary.MaxVarintLen32
+	}
+	return size
 }
 
 // entriesFrom returns the rank of the first entry whose id is not less than id.

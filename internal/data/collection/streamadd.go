@@ -54,11 +54,14 @@ func (refs references) parseAddEntry(args [][]byte) (do[stream], error) {
 	if !a.newID && !a.newSeq && a.id.isZero() {
 		return nil, errZeroID
 	}
-	a.fields = entryOf(args)
-	if len(a.fields) > MaxLongEntry {
+	if entryBound(args) > MaxLongEntry && len(entryOf(args)) > MaxLongEntry {
 		return nil, errLargeEntry
 	}
-	return func(s stream) { s.addEntry(a) }, nil
+	return func(s stream) { // a check of the command copies no value
+		whole := a
+		whole.fields = entryOf(args)
+		s.addEntry(whole)
+	}, nil
 }
 
 func (a *addition) parseID(arg []byte) (err error) {
