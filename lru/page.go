@@ -117,7 +117,9 @@ func (c *Cache) Page(slot uint16, others bool, after, prefix []byte, limit, look
 			places = slices.DeleteFunc(places, unwanted)
 			looked += all - len(places)
 		}
-		for _, p := range c.after(places, start) {
+		places = c.after(places, start)
+		page = slices.Grow(page, min(len(places), limit-len(page)))
+		for _, p := range places {
 			looked++
 			next = p.key
 			if !unwanted(p) {

@@ -150,6 +150,9 @@ const pageBytes = 1 << 20
 // a scan that finds little keeps nobody waiting for more than some milliseconds.
 const pageLook = 16 << 10
 
+// usualPage is for how many items a page gets memory at once.
+const usualPage = 512
+
 func (o Scan) Read(v View) Result {
 	if o.Summaries {
 		return o.readSummaries(v)
@@ -177,7 +180,11 @@ func (o Scan) Read(v View) Result {
 		}
 		page, next, looked := v.Page(slot, o.Attached || named != ValueKind, after, prefix, o.Limit-len(res.Items), look)
 		look -= looked
+		if res.Items == nil && len(page) > 0 && named == ValueKind {
+			res.Items = make([]Item, 0, min(o.Limit, usualPage))
+		}
 		for _, k := range page {
+			key := []byte(k.Key)
 			if !o.Values && named == ValueKind { // the record of a lock counts, since it is read
 				k.Tree = k.isCollection()
 				k.Value = nil
@@ -201,14 +208,14 @@ func (o Scan) Read(v View) Result {
 					res.Items = append(res.Items, Item{Key: []byte(name), Found: true})
 				}
 			default:
-				rec, err := flattened(v, []byte(k.Key), k.Record)
+				rec, err := flattened(v, key, k.Record)
 				if err != nil {
 					return Fail(Invalid("values", "key %.200q has %d bytes; an answer has %d at most. Scan without values, or export with --format rdb",
 						k.Key, k.Length(), MaxValueLimit))
 				}
-				res.Items = append(res.Items, NewItem([]byte(k.Key), rec, !rec.Tree, v.Now()))
+				res.Items = append(res.Items, NewItem(key, rec, !rec.Tree, v.Now()))
 			}
-			after = []byte(k.Key)
+			after = key
 		}
 		switch {
 		case len(next) > 0:

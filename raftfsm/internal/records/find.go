@@ -63,6 +63,7 @@ func (t *Table) Page(slot uint16, attached bool, after, prefix []byte, limit, lo
 	for next = after; ; {
 		refs, rest, n := t.cache.Page(slot, attached, next, prefix, limit+1-len(page), look-looked)
 		looked += n
+		page = slices.Grow(page, len(refs))
 		for _, ref := range refs {
 			if t.Absent(ref.Key, &ref.Item, now) {
 				continue
