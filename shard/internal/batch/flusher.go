@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	// gatherFor is how long the flusher waits, at most, for new writes from the callers that the
-	// last group commit has answered.
-	gatherFor = time.Millisecond
+	// gatherFor is how long the flusher waits for new writes from the callers that the last group commit has answered. It waits up to
+	// maxGathers times while they keep coming: on a busy machine, or with reads between their writes, they need longer.
+	gatherFor  = time.Millisecond
+	maxGathers = 4
 	// If the last group commit had fewer than gatherLeast operations, the flusher does not wait. So few
 	// writes gain nothing from a shared entry.
 	gatherLeast = 8
@@ -146,14 +147,22 @@ func (f *Flusher) commit(ctx context.Context, timer *time.Timer) (ops int) {
 	return max(ops, merged)
 }
 
-// gather waits until three quarters as many operations wait as the last group commit had, but not for long.
+// gather waits until three quarters as many operations wait as the last group commit had, unless they come too slowly for that.
 func (f *Flusher) gather(ctx context.Context, timer *time.Timer, last int) {
 	if last < gatherLeast {
 		return
 	}
 	goal := int64(last) * 3 / 4
 	f.goal.Store(goal)
-	f.awaitWrites(ctx, timer, func() bool { return f.waiting.Load() >= goal })
+	for left := int64(maxGathers - 1); left >= 0; left-- {
+		before := f.waiting.Load()
+		f.awaitWrites(ctx, timer, func() bool { return f.waiting.Load() >= goal })
+		waiting := f.waiting.Load()
+		reachable := waiting + left*(waiting-before)
+		if waiting >= goal || reachable < goal {
+			return
+		}
+	}
 }
 
 // awaitWrites waits until enough have arrived, for gatherFor at most.

@@ -107,6 +107,38 @@ func TestAGroupCommitWaitsForThoseThatTheLastOneAnswered(t *testing.T) {
 	}
 }
 
+// TestTheFlusherWaitsLongerOnlyIfThatFillsTheCommit: the last one had 100 operations.
+func TestTheFlusherWaitsLongerOnlyIfThatFillsTheCommit(t *testing.T) {
+	for name, tc := range map[string]struct {
+		periods []int // how many operations come in each
+		want    int
+	}{
+		"they keep coming":     {[]int{20, 20, 20, 20, 20}, 80},
+		"they come too slowly": {[]int{15, 15, 15}, 15},
+		"they stop coming":     {[]int{30, 1, 30}, 31},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				b, r := startBatcher(t, startFlusher(t))
+				addMany(b, 1)
+				synctest.Wait()
+				addMany(b, 100)
+				r.finish(nil)
+				wantSizes(t, "the last group commit", r, 100)
+				r.finish(nil)
+				synctest.Wait()
+				addMany(b, 1) // begins the wait
+				time.Sleep(gatherFor / 2)
+				for _, come := range tc.periods {
+					addMany(b, come)
+					time.Sleep(gatherFor)
+				}
+				wantSizes(t, "the next group commit", r, 1+tc.want)
+			})
+		})
+	}
+}
+
 // TestOperationsThatMayNotGoLeaveTheFlusherAsleep: synctest.Wait would not return if it
 // looked again and again.
 func TestOperationsThatMayNotGoLeaveTheFlusherAsleep(t *testing.T) {
