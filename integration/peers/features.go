@@ -34,6 +34,7 @@ type input struct {
 	size
 	run    int64 // when the case began
 	number int
+	caller int
 }
 
 // sweepKeys is how many strings are used. They have one tag, so that the cluster port takes several at once.
@@ -80,7 +81,7 @@ func verb(args ...string) ([]string, string) { return args, "" }
 func errorOf[T any](_ T, err error) error { return err }
 
 func features() []feature {
-	return slices.Concat(stringFeatures(), batchFeatures(), collectionFeatures(), workFeatures())
+	return slices.Concat(stringFeatures(), batchFeatures(), collectionFeatures(), workFeatures(), deliveryFeatures())
 }
 
 func storedStrings(value func(size) string) func(size) [][]string {

@@ -112,7 +112,7 @@ func (via front) measure(name string, f feature, s size) measure {
 		}
 		run := time.Now().UnixMilli()
 		begun := 0 // calls of the warm-up
-		step := func(_, number int) error { return call(input{s, run, begun + number}) }
+		step := func(caller, number int) error { return call(input{s, run, begun + number, caller}) }
 		begun, err = closedLoop(c.lab.duration/16, via.callers, step)
 		if err != nil {
 			return nil, err
