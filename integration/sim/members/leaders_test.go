@@ -64,6 +64,39 @@ func keepLeaders(c *simcluster.Cluster, when string, duration time.Duration) {
 	}
 }
 
+func TestSimLeadersSpreadOnlyToWarmReplicas(t *testing.T) {
+	t.Parallel()
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		c := simcluster.NewUnformed(t, 6, 12)
+		var busy atomic.Bool // n1
+		c.Tune = func(cfg *shard.Config) {
+			isFirst := cfg.ID == "n1"
+			cfg.MemoryCopies = 2
+			cfg.ProcessorLoad = func() float64 {
+				if isFirst && busy.Load() {
+					return 1
+				}
+				return 0.1
+			}
+		}
+		c.Form()
+		c.AwaitRoles()
+		time.Sleep(5 * time.Second)
+		before := leadersOf(c)
+		busy.Store(true)
+		time.Sleep(30 * time.Second)
+		keepLeaders(c, "under steady load", 75*time.Second)
+		for _, g := range c.ClusterMap().Groups {
+			if leader := c.Leader(g.ID); !slices.Contains(g.Warm(), leader) {
+				t.Errorf("group %d is led by %q, and its warm replicas are %v", g.ID, leader, g.Warm())
+			}
+		}
+		if after := leadersOf(c); after["n1"] >= before["n1"] {
+			t.Errorf("the leaders have gone from %v to %v, want fewer at n1", before, after)
+		}
+	})
+}
+
 func TestSimLeadersSpreadOnlyWhileTheirNodeLacksProcessors(t *testing.T) {
 	t.Parallel()
 	simcluster.InFakeTime(t, func(t *testing.T) {

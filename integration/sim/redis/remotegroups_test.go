@@ -27,6 +27,16 @@ func inRemoteGroup(t *testing.T, run func(t *testing.T, c *scaleCluster)) {
 	simcluster.InFakeTime(t, func(t *testing.T) { run(t, newScaleCluster(t, 5, 3)) })
 }
 
+// serveUsers starts the fronts again, with the users of the cluster.
+func (c *scaleCluster) serveUsers() {
+	c.TuneFront = func(node *shard.Node, cfg *resp.ServerConfig) { cfg.Users = node.Users() }
+	for _, s := range c.Nodes {
+		s.Ending()
+		s.Ending = nil
+	}
+	c.fronts.serve()
+}
+
 // taggedClient is a roundsClient for commands with {t}.
 type taggedClient struct {
 	roundsClient
@@ -154,12 +164,7 @@ func TestSimALateForwardedScriptDoesNothing(t *testing.T) {
 // TestSimForwardedCommandsReplyAsAtTheLeader, also those that the leader declines.
 func TestSimForwardedCommandsReplyAsAtTheLeader(t *testing.T) {
 	inRemoteGroup(t, func(t *testing.T, c *scaleCluster) {
-		c.TuneFront = func(node *shard.Node, cfg *resp.ServerConfig) { cfg.Users = node.Users() }
-		for _, s := range c.Nodes {
-			s.Ending()
-			s.Ending = nil
-		}
-		c.fronts.serve()
+		c.serveUsers()
 		m := c.ClusterMap()
 		incrThen := func(body string) string { return `EVAL "redis.call('incr', KEYS[1]) ` + body + `" 1 {t}n` }
 		program := []string{

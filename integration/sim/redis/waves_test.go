@@ -14,6 +14,8 @@ import (
 	"github.com/ringraft/ringraft/integration/testkit/simcluster"
 	"github.com/ringraft/ringraft/integration/testkit/suite"
 	"github.com/ringraft/ringraft/internal/op"
+	"github.com/ringraft/ringraft/internal/op/clusterop"
+	"github.com/ringraft/ringraft/rule"
 	"github.com/ringraft/ringraft/shard"
 )
 
@@ -25,12 +27,15 @@ type nearCluster struct {
 	load atomic.Int64 // that all nodes report, in percent
 }
 
-func newNearCluster(t *testing.T) *nearCluster {
+func newNearCluster(t *testing.T, tunes ...func(*shard.Config)) *nearCluster {
 	c := new(nearCluster)
 	c.load.Store(100)
 	c.scaleCluster = newTunedScaleCluster(t, 6, 6, func(cfg *shard.Config) {
 		withRedisPorts(op.RedisHash)(cfg)
 		cfg.ProcessorLoad = func() float64 { return float64(c.load.Load()) / 100 }
+		for _, tune := range tunes {
+			tune(cfg)
+		}
 	})
 	c.Fabric.SetDelay(100 * time.Microsecond)
 	for _, node := range c.Nodes {
@@ -152,4 +157,69 @@ func TestSimWavesKeepTheOrder(t *testing.T) {
 		buried()
 		load.Check()
 	})
+}
+
+// TestSimWavesServeATenantOfColdReplicas whose documents have a quota and compression, through the crash of a leader.
+func TestSimWavesServeATenantOfColdReplicas(t *testing.T) {
+	t.Parallel()
+	simcluster.InFakeTime(t, func(t *testing.T) {
+		c := newNearCluster(t, func(cfg *shard.Config) { cfg.MemoryCopies = 2 })
+		c.AwaitRoles()
+		c.serveUsers()
+		c.Do(clusterop.SetRule{Rule: rule.Rule{Prefix: "app:doc:", MaxBytes: 1 << 20, Evict: "allkeys-lru", Compress: true}}, op.Local)
+		admin := c.connect(c.entry)
+		admin.want("OK", "ACL SETUSER root on >another-long-password ~* &* +@all")
+		admin.want("OK", "AUTH root another-long-password ; ACL SETUSER app on >a-long-password ~app:* +@read +@write")
+		time.Sleep(time.Second)
+		dial := func(*rand.Rand) *redisconn.Conn {
+			conn := c.dialLikeASocket()
+			c.send(conn, "AUTH app a-long-password")
+			return conn
+		}
+		leader := c.Leader(c.group.ID)
+		readers := c.Without(leader)
+		load := redisload.NewCounters(t, "app:count")
+		stop := load.Begin(200*time.Microsecond, dial, func(random *rand.Rand) *redisconn.Conn {
+			conn := c.fronts.dial(readers[random.IntN(len(readers))])
+			c.send(conn, "AUTH app a-long-password")
+			return conn
+		})
+		defer stop()
+		tenant := dial(nil)
+		defer tenant.Socket.Close()
+		c.storeDocuments(tenant, 0)
+		buried := c.Die(leader)
+		before := load.Pipelines.Load()
+		if !suite.ComesTrue(time.Minute, func() bool { return load.Pipelines.Load() > before+1000 }) {
+			t.Fatal("the pipelines do not get on")
+		}
+		c.storeDocuments(tenant, 1)
+		stop()
+		c.Nodes[leader].Ending()
+		buried()
+		load.Check()
+	})
+}
+
+// storeDocuments writes more than the tenant's quota with wide MSETs, and reads between them.
+func (c *scaleCluster) storeDocuments(tenant *redisconn.Conn, round int) {
+	c.T.Helper()
+	const batches, wide = 20, 40
+	document := func(i int) string { return strings.Repeat(fmt.Sprintf("field-%d-%d,", round, i), 200) }
+	for batch := range batches {
+		key := func(i int) string { return fmt.Sprintf("app:doc:{%d}:%d:%d", batch, round, i) }
+		mset := "MSET"
+		for i := range wide {
+			mset += " " + key(i) + " " + document(i)
+		}
+		c.send(tenant, mset)
+		replies := c.exchange(tenant, fmt.Sprintf("SET %s first ; MGET %[1]s %s ; SET %[1]s second ; GET other:key", key(0), key(wide-1)))
+		got := replies[1].Items
+		if len(got) != 2 || !strings.Contains(got[0].Text, "first") || !strings.Contains(got[1].Text, document(wide-1)) {
+			c.T.Fatalf("MGET between two writes, in batch %d: %.100v", batch, replies[1])
+		}
+		if got := replies[3].Text; !strings.Contains(got, "NOPERM") {
+			c.T.Fatalf("the key of another tenant: %q", got)
+		}
+	}
 }

@@ -81,7 +81,12 @@ func (c *Counters) write(conn *redisconn.Conn, who int, random *rand.Rand, proce
 		var want []int
 		read := func() {
 			i := random.IntN(countersEach)
-			commands = append(commands, []string{"GET", c.key(who, life, i)})
+			key := c.key(who, life, i)
+			command := []string{"GET", key}
+			if random.IntN(4) == 0 {
+				command = []string{"MGET", key, key}
+			}
+			commands = append(commands, command)
 			want = append(want, counts[i])
 		}
 		read()
@@ -137,8 +142,11 @@ func numbersOf(conn *redisconn.Conn, commands [][]string) (numbers []int, comple
 	return numbers, true
 }
 
-// numberIn returns 0 for a missing key.
+// numberIn returns 0 for a missing key. Of a list, it takes the last element.
 func numberIn(reply redis.Reply) int {
+	if len(reply.Items) > 0 {
+		reply = reply.Items[len(reply.Items)-1]
+	}
 	words := strings.Fields(reply.Text)
 	n, _ := strconv.Atoi(strings.TrimPrefix(words[len(words)-1], ":"))
 	return n
