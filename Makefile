@@ -201,6 +201,8 @@ profile: PGO = off
 profile: build bench-build ## record the compiler's CPU profile
 	@rm -rf bench-out/profiles && mkdir -p bench-out/profiles
 	bin/peers -systems standalone -rows commands,reads,bullmq -cases '× 16|^SET, 256|^LPUSH|prefix' -runs 1 -time 4s -profiles bench-out/profiles
+	bin/peers -systems ringraft -rows sweep -cases '^(get|set), small, (HTTP|Go)' -runs 1 -time 12s -profiles bench-out/profiles
+	bin/peers -systems ringraft -rows sharded -cases '^(six|6) nodes.*reads' -runs 1 -time 8s -profiles bench-out/profiles
 	go tool pprof -proto bin/ringraft bench-out/profiles/* >cmd/ringraft/cpu.pgo
 
 # plots draws the ratios to Redis in OUT as docs/plots/redis.svg.
