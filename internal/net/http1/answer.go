@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // maxJoined is how many bytes of a body are copied behind their head, to save a system call. No buffer of more than twice that is kept.
@@ -75,7 +77,7 @@ func (c *Conn) EndStream() {
 
 func (c *Conn) beginHead(status int, now time.Time) {
 	c.body.finish()
-	b := append(c.out[:0], "HTTP/1.1 "...)
+	b := append(reuse.Empty(c.out), "HTTP/1.1 "...)
 	b = strconv.AppendInt(b, int64(status), 10)
 	b = append(b, ' ')
 	b = append(b, http.StatusText(status)...)
@@ -94,7 +96,7 @@ func (c *Conn) flush(body []byte, tail ...byte) (sent bool) {
 	if len(body) > maxJoined {
 		c.write(c.out)
 		c.write(body)
-		c.out = c.out[:0]
+		c.out = reuse.Empty(c.out)
 	} else {
 		c.out = append(c.out, body...)
 	}
@@ -119,7 +121,7 @@ func emptied(buffer []byte) []byte {
 	if cap(buffer) > 2*maxJoined {
 		return nil
 	}
-	return buffer[:0]
+	return reuse.Empty(buffer)
 }
 
 // date has the header Date of one second.
@@ -131,7 +133,7 @@ type date struct {
 func (d *date) line(now time.Time) []byte {
 	if d.text == nil || now.Unix() != d.second {
 		d.second = now.Unix()
-		d.text = now.UTC().AppendFormat(append(d.text[:0], "Date: "...), http.TimeFormat)
+		d.text = now.UTC().AppendFormat(append(reuse.Empty(d.text), "Date: "...), http.TimeFormat)
 		d.text = append(d.text, "\r\n"...)
 	}
 	return d.text

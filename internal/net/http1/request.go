@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/ringraft/ringraft/internal/sys/reuse"
 )
 
 // maxBlanks is how many bytes of line breaks may come before a request. Old clients send them behind a body (RFC 9112, 2.2).
@@ -46,7 +48,7 @@ func (c *Conn) AwaitRequest(now time.Time) error {
 // ReadRequest reads the head of a request. It also returns the size of that head. Only a [*Refusal] needs an answer.
 func (c *Conn) ReadRequest() (_ *http.Request, headBytes int, _ error) {
 	c.served = true
-	c.headers = c.headers[:0]
+	c.headers = reuse.Empty(c.headers)
 	c.headOnly = false
 	c.head = head{}
 	arrived, _ := c.in.Peek(c.in.Buffered()) // cannot fail
