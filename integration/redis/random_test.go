@@ -131,12 +131,26 @@ func startRedisPair(t *testing.T, groups int, flags ...string) *redisPair {
 	c := livecluster.Start(t, redisNodes, append(flags, "--groups", strconv.Itoa(groups))...)
 	c.WaitCaughtUp()
 	for i, node := range c.Nodes {
+		awaitMasterRole(t, node.RESP)
 		p.ours[i], p.theirs[i] = redisconn.Dial(t, node.RESP), redisconn.Dial(t, redis)
 	}
 	p.ours[redisNodes-1].Must(t, "HELLO", "3")
 	p.theirs[redisNodes-1].Must(t, "HELLO", "3")
 	p.must(t, redisconn.CommandStep(0, "FUNCTION", "LOAD", redisconn.LuaLibrary))
 	return p
+}
+
+// awaitMasterRole waits until a new node reaches the leader. Before that, HELLO calls it a replica, and it later disconnects that client.
+func awaitMasterRole(t *testing.T, address string) {
+	suite.Eventually(t, "the node is a master", func() error {
+		conn := redisconn.Dial(t, address)
+		defer conn.Socket.Close()
+		role, err := conn.Do("ROLE")
+		if err == nil && !strings.Contains(role, "master") {
+			err = fmt.Errorf("its role is %q", role)
+		}
+		return err
+	})
 }
 
 // run sends steps to both. It returns the last reply of each step, or the first difference.
