@@ -13,7 +13,7 @@ import (
 //
 // A wide MSET that shares no commit is one operation. If its group refuses that, the executor finds the reason.
 //
-// An MGET between two writes joins their series as one Get for each key. A series is one entry, so those show one instant. The call then
+// An MGET that is part of a commit joins its series as one Get for each key. A series is one entry, so those show one instant. The call then
 // lists the unit once for each key.
 
 const (
@@ -25,8 +25,9 @@ const (
 	maxPairBytes = 256 << 10
 )
 
-// planPairs reports whether the only write of a step is an MSET that can go to its group as it is. It then sets the group.
-func (p *Pipeline) planPairs(u *unit) bool {
+// planPairs reports whether the only write of a step is an MSET that can go to its group as it is. It then sets the group. At a
+// follower, the reads behind it would wait for the commit to arrive, which the executor spares them.
+func (p *Pipeline) planPairs(u *unit, reads int) bool {
 	isMSet := u.transaction == nil && u.Name == "mset" && len(u.Args)%2 == 0
 	fits := len(u.Args) >= 2*leastPairs && len(u.Args) <= 2*op.MaxKeys && u.size <= maxPairBytes
 	if !isMSet || !fits || p.batch.singly > 0 || p.session.Tracking != nil {
@@ -39,7 +40,7 @@ func (p *Pipeline) planPairs(u *unit) bool {
 	}
 	u.group = m.Owner(m.SlotOf(u.Key()))
 	p.batch.naming = needsNoNames
-	return true
+	return reads == 0 || p.front.Leader.Leads(u.group)
 }
 
 func (c *call) addPairs(u *unit) {
@@ -74,6 +75,15 @@ func (u *unit) opCount() int {
 		return len(u.Args)
 	}
 	return 1
+}
+
+// fitSeries reports whether all units still fit into one series if their MGETs are split.
+func fitSeries(units []unit) bool {
+	ops := 0
+	for i := range units {
+		ops += units[i].opCount()
+	}
+	return ops == len(units) || ops <= maxNamedOps
 }
 
 // inOneGroup reports whether keys belong to one group. They are every step-th of the arguments.

@@ -119,13 +119,14 @@ func (x *planner) marksOf(u *unit) (marks keyMark) {
 
 // withReadsAfterWrites plans the series of a follower, which applies the commit only some time after its result. The first slow read waits
 // for that, and so do those behind it.
-func (x *planner) withReadsAfterWrites(units []unit, group uint64) []*unit {
-	allFast := true
-	members := x.choose(units, func(u *unit) bool {
+func (p *Pipeline) withReadsAfterWrites(units []unit, group uint64) []*unit {
+	allFast := fitSeries(units)
+	members := p.batch.planner.choose(units, func(u *unit) bool {
 		if u.order != afterWrite {
 			return u.kind == write || u.order == beforeWrite
 		}
-		allFast = allFast && u.op != nil && u.Has(command.Fast)
+		joins := u.op != nil || u.splits && p.isDirect(u)
+		allFast = allFast && joins && u.Has(command.Fast)
 		return allFast
 	})
 	for _, u := range members {
